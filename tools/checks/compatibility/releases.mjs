@@ -38,6 +38,16 @@ export const RELEASES = [
   },
 ];
 
+/**
+ * Commits that wrote a new data format before any release did. Their data must open in every later
+ * version, but their API is not frozen. `version` names their folder in `stored-data/released`.
+ *
+ * @type {readonly Pick<ReleaseEntry, "version" | "commit" | "formats">[]}
+ */
+export const FORMAT_CHANGES = [
+  { version: "format-2", commit: "35521845", formats: { log: 1, directory: 2, snapshot: 1 } },
+];
+
 /** The versions of all releases, oldest first. */
 export const VERSIONS = RELEASES.map(({ version }) => version);
 

@@ -9,6 +9,7 @@ import { readBackupKeys } from "./backup-keys.js";
 import { readEtcdContent } from "./etcd-content.js";
 import { runCommand } from "./run-command.js";
 import { readContent, readOwnKeys, type StoreContent } from "./store-content.js";
+import { hasCheckpoint, storedFormat } from "./stored-format.js";
 import {
   countSystemRecords,
   type Expectation,
@@ -41,8 +42,18 @@ export function describeFixtures(version: string): void {
     afterAll(() => fixture.remove());
     testContent(fixture);
     testRecords(fixture);
+    testEtcd(fixture);
     testEncryption(fixture);
-    testWrites(fixture);
+    describe("after the conversion to format 2 and a restart", () => {
+      beforeAll(async () => {
+        await fixture.converted();
+        await fixture.close();
+        await fixture.open();
+      });
+      testContent(fixture);
+      testEtcd(fixture);
+      testWrites(fixture);
+    });
   });
 }
 
@@ -119,6 +130,13 @@ export class Fixture {
     this.contents = await Promise.all(this.engines.map(readContent));
   }
 
+  /** Resolves once every directory has format 2 and a checkpoint, which the next start loads. */
+  async converted(): Promise<void> {
+    const isConverted = ({ dataDir }: packages.EngineConfig) =>
+      storedFormat(dataDir) === 2 && hasCheckpoint(dataDir);
+    await vi.waitUntil(() => this.configs.every(isConverted), { timeout: 20_000 });
+  }
+
   async close(): Promise<void> {
     await Promise.all(this.engines.map((engine) => engine.close()));
   }
@@ -173,7 +191,7 @@ function testContent(fixture: Fixture): void {
 
 /** Tests the records that only some fixtures have. Must run before any write. */
 function testRecords(fixture: Fixture): void {
-  const { addresses, etcd, featureLevel, opening } = fixture.expected;
+  const { addresses, featureLevel, opening } = fixture.expected;
 
   it("continues the startup count in each directory that stores one", () => {
     for (const [at, count] of fixture.packedStarts.entries()) {
@@ -196,12 +214,6 @@ function testRecords(fixture: Fixture): void {
     });
   }
 
-  if (etcd !== undefined) {
-    it("shows etcd clients the same keys, lease ids and users", async () => {
-      expect(await readEtcdContent(fixture.engines[0]!.address!)).toEqual(etcd);
-    });
-  }
-
   if (opening?.hasDeadHolders) {
     it("also opens with SharedEngine, which ends the leases of the killed processes", async () => {
       const [config] = await fixture.unpackTo(join(fixture.temporary, "shared"));
@@ -212,6 +224,14 @@ function testRecords(fixture: Fixture): void {
       expect(entries).toHaveLength(fixture.expected.content.keys.length);
     });
   }
+}
+
+function testEtcd(fixture: Fixture): void {
+  const { etcd } = fixture.expected;
+  if (etcd === undefined) return;
+  it("shows etcd clients the same keys, lease ids and users", async () => {
+    expect(await readEtcdContent(fixture.engines[0]!.address!)).toEqual(etcd);
+  });
 }
 
 function testEncryption(fixture: Fixture): void {

@@ -10,7 +10,7 @@ import { runCommand } from "./run-command.js";
 import { locksReleased } from "./stored-nodes.js";
 
 /** The fixtures that `fill-jobs.ts` has filled. */
-const withJobs = ["killed-with-jobs", "encrypted-backup"];
+const withJobs = ["killed-with-jobs", "encrypted-backup", "page-files-with-jobs"];
 /** By then every delay and backoff is over. */
 const nextDayMs = 24 * HOUR_MS;
 
@@ -26,8 +26,8 @@ interface Opened {
 }
 
 /**
- * Declares tests that read a release's jobs and run the unfinished ones with the current packages.
- * Both libraries take due times from `Date`, which is frozen at the time of the recording until a
+ * Declares tests that convert a release's directory, restart, read its jobs and run the unfinished
+ * ones. Both libraries take due times from `Date`, which is frozen at the time of the recording until a
  * test moves it.
  */
 export function describeJobs(version: string): void {
@@ -40,6 +40,9 @@ export function describeJobs(version: string): void {
       await fixture.unpack();
       const { keys } = fixture.expected.content;
       opened.hasReservationEnded = !keys.some((key) => key.includes("/mails/unique/unique = "));
+      fixture.engines = [await EmbeddedEngine.start(fixture.configs[0]!)];
+      await fixture.converted();
+      await fixture.close();
       opened.engine = await EmbeddedEngine.start(fixture.configs[0]!);
       fixture.engines = [opened.engine];
       opened.client = opened.engine.client();

@@ -1,8 +1,8 @@
-import { VERSIONS } from "../releases.mjs";
+import { FORMAT_CHANGES, VERSIONS } from "../releases.mjs";
 import { describeFixtures } from "./describe-fixtures.js";
 import { describeJobs } from "./describe-jobs.js";
 
-for (const version of VERSIONS.slice(1)) {
+for (const version of [...VERSIONS.slice(1), ...FORMAT_CHANGES.map(({ version }) => version)]) {
   describeFixtures(version);
   describeJobs(version);
 }

@@ -2,13 +2,13 @@ import { SNAPSHOT_FORMAT } from "@d-engine/codec";
 import { expect, it } from "vitest";
 import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
 import { FORMAT_VERSION } from "../../../../packages/storage/src/format/log-format.js";
-import { RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
+import { FORMAT_CHANGES, RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
 import { describeFixtures, fixturesOf } from "./describe-fixtures.js";
 import { SCENARIOS } from "./write-scenarios.js";
 
 it("has fixtures in the current storage format (see docs/internals/releasing.md)", () => {
   const today = { log: FORMAT_VERSION, directory: DIRECTORY_FORMAT, snapshot: SNAPSHOT_FORMAT };
-  expect(RELEASES.map(({ formats }) => formats)).toContainEqual(today);
+  expect([...RELEASES, ...FORMAT_CHANGES].map(({ formats }) => formats)).toContainEqual(today);
 });
 
 it.each(VERSIONS)("version %s has every kind of fixture that it supports", (version) => {

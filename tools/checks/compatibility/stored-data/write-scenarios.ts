@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { createWriteStream, mkdirSync } from "node:fs";
+import { createWriteStream, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
@@ -58,6 +58,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "moved-in-snapshot": { since: "0.2.0", write: (context) => moved(context, "snapshot") },
   "killed-with-jobs": { since: "0.3.0", write: killedWithJobs },
   "encrypted-backup": { since: "0.3.0", write: encryptedBackup },
+  "page-files": { since: "0.4.0", write: pageFiles },
+  "page-files-with-jobs": { since: "0.4.0", write: pageFilesWithJobs },
 };
 
 async function oneNode(
@@ -243,4 +245,35 @@ async function encryptedBackup(context: ScenarioContext): Promise<Written> {
   while (findBackup(backupTo) === undefined) await pause(50);
   await engine.close();
   return { directories: [backupTo], hasJobs: true, opening: { backupKey } };
+}
+
+/** Trees with inner pages and large values, spread over the files of two checkpoints. */
+async function pageFiles(context: ScenarioContext): Promise<Written> {
+  const written = await oneNode(context, async (engine) => {
+    const client = engine.client();
+    for (let at = 100; at < 220; at++) await client.put(`paged/${at}`, `${at} `.repeat(12));
+    await engine.admin.saveSnapshot();
+    await client.put("paged/150", "rewritten");
+    await client.delete("paged/151");
+    await engine.admin.saveSnapshot();
+  });
+  removeSnapshots(written.directories[0]!);
+  return written;
+}
+
+async function pageFilesWithJobs(context: ScenarioContext): Promise<Written> {
+  const written = await killedWithJobs(context);
+  const dataDir = written.directories[0]!;
+  const engine = await context.released.engine.EmbeddedEngine.start({ ...SMALL, dataDir });
+  await engine.waitReady();
+  await engine.admin.saveSnapshot();
+  await engine.close();
+  removeSnapshots(dataDir);
+  return written;
+}
+
+/** `saveSnapshot` also takes a checkpoint. The node would remove the snapshot a minute later. */
+function removeSnapshots(dataDir: string): void {
+  const folder = join(dataDir, "snapshots");
+  for (const name of readdirSync(folder)) rmSync(join(folder, name));
 }
