@@ -83,6 +83,8 @@ export function fromNewestSnapshot(
   const covered = state.snapshot?.lastIncluded ?? LOG_ORIGIN;
   const snapshot = snapshots
     .filter(({ lastIncluded }) => lastIncluded.index >= covered.index)
+    // Another term at the same index contradicts the state.
+    .filter(({ lastIncluded: { index, term } }) => index > covered.index || term === covered.term)
     .filter(({ lastIncluded }) => holds(covered, state.parts, lastIncluded))
     .at(-1);
   if (snapshot === undefined) return state;
