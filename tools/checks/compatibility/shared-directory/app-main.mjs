@@ -59,7 +59,7 @@ async function write() {
 }
 
 export const commands = {
-  /** @param {string} dataDir @param {{ mayHost?: boolean }} [options] */
+  /** @param {string} dataDir @param {{ mayHost?: boolean, cacheBytes?: number }} [options] */
   async startShared(dataDir, options = {}) {
     const shared = await SharedEngine.start(dataDir, { ...settings, ...options });
     [engine, client] = [shared, shared.client()];
@@ -128,6 +128,7 @@ export const commands = {
     mixed ??= openMixedQueue((await load("d-engine/jobs")).queue, client);
     return /** @type {unknown} */ (await Reflect.apply(mixed[method], mixed, args));
   },
+  saveSnapshot: async () => void (await engine.admin.saveSnapshot()),
   close: () => engine.close(),
 };
 

@@ -7,15 +7,22 @@ import { isBeforeRelease } from "../../before-release.js";
 import { runTool } from "../../packages/run-tool.js";
 import { skipUntilRelease } from "../../release-only.js";
 import { RELEASES } from "../releases.mjs";
+import { storedFormat } from "../stored-data/stored-format.js";
 import { AppProcess } from "./app-process.js";
 
 // Runs a release and this checkout on one data directory. The tests use only the public API and the
-// CLI and never inspect the directory, so they do not depend on how it is locked.
+// CLI and inspect only the directory's format, so they do not depend on how it is locked.
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 /** The first run installs and compiles the release. */
 const buildTimeoutMs = 600_000;
 const locked = { code: "DATA_DIR_LOCKED" };
+const tooNew = {
+  code: "VERSION_MISMATCH",
+  message: expect.stringMatching(
+    /format 2.* use a newer version of d-engine; the data is unharmed/,
+  ),
+};
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
 /** Each release must be built and takes minutes, so only `.ci/run --release` tests the older ones. */
@@ -46,7 +53,10 @@ describe.each(releases)(
 
     type Version = keyof typeof checkouts;
     const spawn = (version: Version) => AppProcess.spawn(checkouts[version]);
-    const share = async (version: Version, options: { mayHost?: boolean } = {}) => {
+    const share = async (
+      version: Version,
+      options: { mayHost?: boolean; cacheBytes?: number } = {},
+    ) => {
       const app = await spawn(version);
       await app.call("startShared", dataDir, options);
       return app;
@@ -55,6 +65,24 @@ describe.each(releases)(
       const app = await spawn(version);
       await app.call("startEmbedded", dataDir);
       return app;
+    };
+    /**
+     * Starts a host on a directory that the release can take over. A new host would create or
+     * convert to format 2, so it inherits the directory, and an old guest stays.
+     */
+    const hostForBoth = async (version: Version) => {
+      if (version === "old") return await share("old");
+      const creator = await share("old");
+      const [host] = await Promise.all([share("new"), share("old", { mayHost: false })]);
+      await creator.close();
+      await agreedHost([host]);
+      return host;
+    };
+    /** Opens a directory that its last user has left, which the release cannot do after this checkout. */
+    const reopen = async (app: AppProcess) => {
+      if (app.checkout === root) return await app.call("startEmbedded", dataDir).then(() => app);
+      await expect(app.call("startEmbedded", dataDir)).rejects.toMatchObject(tooNew);
+      return await embed("new");
     };
     const cli = (version: Version, ...args: string[]) => {
       const program = ["lib/cli.cjs", "packages/d-engine/bin/d-engine.js"]
@@ -81,8 +109,7 @@ describe.each(releases)(
           expect(await host.call("get", "key")).toBe("value");
 
           await host.kill();
-          await other.call("startEmbedded", dataDir);
-          expect(await other.call("get", "key")).toBe("value");
+          expect(await (await reopen(other)).call("get", "key")).toBe("value");
         });
 
         if (release.sharesDirectories || first === "new") {
@@ -91,8 +118,7 @@ describe.each(releases)(
             await host.call("put", "key", "value");
             await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
             await host.close();
-            await other.call("startEmbedded", dataDir);
-            expect(await other.call("get", "key")).toBe("value");
+            expect(await (await reopen(other)).call("get", "key")).toBe("value");
           });
         }
 
@@ -120,7 +146,7 @@ describe.each(releases)(
         it.each(["kill", "close"] as const)(
           "hands over to the guest process after %s, and loses no acknowledged write",
           async (leave) => {
-            const host = await share(first);
+            const host = await hostForBoth(first);
             const guest = await share(second);
             expect(await agreedHost([host, guest])).toBe(host);
             await Promise.all([host, guest].map((app) => app.call("startWriting")));
@@ -153,7 +179,7 @@ describe.each(releases)(
         });
 
         it("immediately releases a killed host's lock and keeps the lock of a live guest process", async () => {
-          const host = await share(first);
+          const host = await hostForBoth(first);
           const [successor, bystander] = await Promise.all([
             share(second),
             share(first, { mayHost: false }),
@@ -169,7 +195,7 @@ describe.each(releases)(
         if (!release.hasJobs) return;
 
         it("runs every job once, with its data, while workers of both versions share the queues", async () => {
-          const apps = [await share(first), await share(second)] as const;
+          const apps = [await hostForBoth(first), await share(second)] as const;
           await Promise.all(apps.map((app) => app.call("openQueues")));
           await Promise.all([shareQueue(apps, "queue"), shareQueue(apps, "bullmq")]);
           expect(await agreedHost(apps)).toBe(apps[0]);
@@ -258,8 +284,9 @@ describe.each(releases)(
       const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
       let opened = 0;
       for (let round = 0; round < 10; round++) {
+        // Use a new directory, since the release cannot open one that this checkout has had.
         const outcomes = await Promise.allSettled(
-          apps.map((app) => app.call("startEmbedded", dataDir)),
+          apps.map((app) => app.call("startEmbedded", `${dataDir}-${round}`)),
         );
         const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
         expect(winners.length).toBeLessThanOrEqual(1);
@@ -278,7 +305,68 @@ describe.each(releases)(
       expect(opened).toBeGreaterThan(0);
     });
 
+    /** Saves a backup with this checkout, and continues in the directory that `version` makes of it. */
+    const restoreWith = async (version: Version) => {
+      const file = `${dataDir}.snapshot`;
+      await cli("new", "snapshot save", file);
+      dataDir += "-restored";
+      await cli(version, "snapshot restore", file);
+    };
+
+    it("goes back to the release through a backup", async () => {
+      const host = await embed("new");
+      await host.call("put", "key", "value");
+      await restoreWith("old");
+      expect(await (await embed("old")).call("get", "key")).toBe("value");
+    });
+
+    it.runIf(release.hasJobs)("goes back with its jobs, through two backups", async () => {
+      const host = await share("new");
+      await host.call("openQueues");
+      await host.call("addJobs", "queue", [{ id: "waiting", data: {} }]);
+      await host.call("addToOtherQueue");
+      await host.close();
+      // Sessions hold the results of exchanges, which 0.3.0 cannot read. A restore drops them.
+      await restoreWith("new");
+      await restoreWith("old");
+      const old = await embed("old");
+      await old.call("openQueues");
+      await old.call("work", "queue");
+      await expect.poll(() => old.call("jobRuns", "queue")).toEqual([{ id: "waiting", data: {} }]);
+    });
+
     if (!release.sharesDirectories) return;
+
+    it("keeps format 1 while an old process lives, and is converted after the last one", async () => {
+      const large = "x".repeat(500_000);
+      const first = await share("old");
+      const upgraded = await share("new", { cacheBytes: 2 ** 20 });
+      const last = await share("old", { mayHost: false });
+      await Promise.all([upgraded, last].map((app) => app.call("startWriting")));
+      await first.close();
+      await agreedHost([upgraded, last]);
+      // The release must open this checkout's snapshot, and ignore the pages that overflow its cache.
+      for (let at = 0; at < 6; at++) await upgraded.call("put", `large/${at}`, large);
+      await expect.poll(() => existsSync(join(dataDir, "pages"))).toBe(true);
+      await upgraded.call("saveSnapshot");
+      await moreWrites([upgraded, last]);
+      expect(storedFormat(dataDir)).toBe(1);
+
+      const rolledBack = await share("old");
+      await upgraded.kill();
+      await agreedHost([rolledBack, last]);
+      expect(await rolledBack.call("get", "large/0")).toBe(large);
+      const again = await share("new");
+      await moreWrites([last]);
+      await last.close();
+      await rolledBack.kill();
+      await expect.poll(() => storedFormat(dataDir)).toBe(2);
+      await expectAllWrites([again], [upgraded, last]);
+
+      await again.close();
+      await expect(share("old")).rejects.toMatchObject(tooNew);
+      await expectAllWrites([await share("new")], [upgraded, last]);
+    });
 
     it.for([
       ["a short path", ""],
@@ -291,6 +379,10 @@ describe.each(releases)(
         dataDir += suffix;
         const versions = ["old", "new", "old", "new"] as const;
         let alive = await Promise.all(versions.map(spawn));
+        // This checkout would create format 2. The old guest keeps it from converting.
+        const creator = await share("old");
+        await share("old", { mayHost: false });
+        await creator.close();
         await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
         await Promise.all(alive.map((app) => app.call("startWriting")));
         const all = [...alive];
