@@ -7,7 +7,8 @@ import { buildOf, commitOf } from "./old-build.js";
 import { runVersions, type VersionsReport } from "./run-versions.js";
 
 const help = `Upgrades three node processes from an earlier commit to this checkout, one by one and under
-load, with a downgrade along the way. Then uses a new feature and checks that a downgrade is refused.
+load, with a downgrade along the way. Checks that the data directories keep their format until the last
+node is upgraded, and that a downgrade is refused after their conversion or the use of a new feature.
 
 Usage: npm run versions -- --old REVISION [options]
 
@@ -57,7 +58,7 @@ function positive(name: string, text: string): number {
 
 function print({ violations, ...figures }: VersionsReport): void {
   for (const [name, value] of Object.entries(figures)) {
-    console.log(`${name.padEnd(18)} ${value ?? "nothing: both have the same feature level"}`);
+    console.log(`${name.padEnd(18)} ${value ?? "nothing: the older version supports it"}`);
   }
   for (const violation of violations) console.log(`FOUND: ${violation}`);
   if (violations.length === 0) console.log("linearizable; nothing acknowledged is missing");

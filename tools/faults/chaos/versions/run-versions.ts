@@ -1,7 +1,9 @@
+import { readFileSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "@d-engine/harness";
+import { DIRECTORY_FORMAT } from "@d-engine/storage/internal";
 import { connect, isEngineError } from "d-engine/client";
 import { ChaosCluster, type NodeBuild } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
@@ -26,7 +28,7 @@ export interface VersionsOptions {
   readonly seed: number;
   readonly electionTimeoutMs: number;
   /**
-   * Also sends snapshots between versions, and downgrades a node before any new feature is used.
+   * Also sends snapshots between versions, and downgrades a node while that is possible.
    * Otherwise the run is a plain upgrade.
    */
   readonly thorough: boolean;
@@ -38,7 +40,7 @@ export interface VersionsReport extends CoverageCounts {
   readonly seconds: number;
   /** The error for using a new feature while an older node was still a member. */
   readonly refusedWhileMixed: string | undefined;
-  /** The older version's error when it was restarted after the new feature had been used. */
+  /** The older version's error when it was restarted after the conversion or a new feature. */
   readonly refusedToGoBack: string | undefined;
   readonly answered: number;
   readonly unknown: number;
@@ -69,8 +71,9 @@ const purgedMessage = /^log purged up to /;
 const installedMessage = /^state replaced by the snapshot /;
 
 /**
- * Upgrades three nodes one by one under load, with one downgrade along the way. Then uses a feature
- * that the older version lacks, checks that a downgrade is now refused, and compares the members.
+ * Upgrades three nodes one by one under load, with one downgrade along the way. The directories must
+ * keep their format until the last node is upgraded. Then uses a feature that the older version
+ * lacks, checks that a downgrade is now refused, and compares the members.
  */
 export async function runVersions(options: VersionsOptions): Promise<VersionsReport> {
   await mkdir(options.folder, { recursive: true });
@@ -78,6 +81,10 @@ export async function runVersions(options: VersionsOptions): Promise<VersionsRep
   if (report.violations.length === 0) await rm(options.folder, { recursive: true, force: true });
   else options.progress(`data, logs and history are kept in ${options.folder}`);
   return report;
+}
+
+function formatOf(cluster: ChaosCluster, node: Host): number {
+  return JSON.parse(readFileSync(join(cluster.dataDir(node), "identity.json"), "utf8")).format;
 }
 
 class VersionsRun {
@@ -164,6 +171,7 @@ class VersionsRun {
     const [first, second, third] = this.#random.shuffle(cluster.nodes) as [Host, Host, Host];
     const replace = (node: Host, by: NodeBuild, needsSnapshot = false): Promise<void> =>
       this.#replace(cluster, node, by, needsSnapshot);
+    const olderFormat = formatOf(cluster, first);
     // Exercise an older leader with a current follower, then the reverse.
     await this.#lead(cluster, network, second);
     await replace(first, present, thorough);
@@ -173,31 +181,58 @@ class VersionsRun {
     if (thorough) await replace(second, older, true);
     this.#refusedWhileMixed = await this.#useNewFeature(cluster, network, first);
     await replace(second, present);
-    await replace(third, present);
-    if (thorough) {
-      // No new feature has been used yet, so a downgrade must still work.
+    const downgradeAndReturn = async (): Promise<void> => {
       await replace(second, older);
       await replace(second, present);
+    };
+    // A downgrade must work while an older member is left.
+    if (thorough) await downgradeAndReturn();
+    const changed = cluster.nodes.find((node) => formatOf(cluster, node) !== olderFormat);
+    if (changed !== undefined) {
+      throw new Error(`node ${changed} converted its directory before all nodes were upgraded`);
     }
-    if (this.#refusedWhileMixed === undefined) return;
+    await replace(third, present);
+    const converts = olderFormat < DIRECTORY_FORMAT;
+    if (converts) {
+      await this.#until(`every directory to have format ${DIRECTORY_FORMAT}`, () =>
+        cluster.nodes.every((node) => formatOf(cluster, node) === DIRECTORY_FORMAT),
+      );
+    } else if (thorough) {
+      // With the same format, it must also work until a new feature has been used.
+      await downgradeAndReturn();
+    }
+    if (this.#refusedWhileMixed !== undefined) await this.#awaitNewFeature(cluster, network, first);
+    if (converts || this.#refusedWhileMixed !== undefined)
+      await this.#refuseDowngrade(cluster, third);
+  }
+
+  async #awaitNewFeature(
+    cluster: ChaosCluster,
+    network: ProxyNetwork,
+    leader: Host,
+  ): Promise<void> {
     // The leader learns the last node's feature level in a handshake shortly after it starts.
     const deadlineMs = performance.now() + handshakeTimeoutMs;
     for (;;) {
-      const refusal = await this.#useNewFeature(cluster, network, first);
-      if (refusal === undefined) break;
+      const refusal = await this.#useNewFeature(cluster, network, leader);
+      if (refusal === undefined) return;
       if (performance.now() > deadlineMs)
         throw new Error(`refused although all nodes are upgraded: ${refusal}`);
       await pause(pollMs);
     }
-    this.#note(`attempting to downgrade node ${third}`);
-    await cluster.closeGracefully(third);
-    cluster.install(third, older);
-    const said = await cluster.startRefused(third, timeoutMs);
+  }
+
+  async #refuseDowngrade(cluster: ChaosCluster, node: Host): Promise<void> {
+    const { older, present } = this.#options;
+    this.#note(`attempting to downgrade node ${node}`);
+    await cluster.closeGracefully(node);
+    cluster.install(node, older);
+    const said = await cluster.startRefused(node, timeoutMs);
     this.#refusedToGoBack = said.slice(said.indexOf('{"error"')).slice(0, errorCharsMax);
     if (!said.includes("VERSION_MISMATCH")) {
-      throw new Error(`node ${third} did not report that it is too old:\n${said}`);
+      throw new Error(`node ${node} did not report that it is too old:\n${said}`);
     }
-    await this.#start(cluster, third, present);
+    await this.#start(cluster, node, present);
   }
 
   /**
