@@ -28,7 +28,8 @@ export function checkpointSample(): Promise<Image> {
       putOf("leased", "value-leased.", { lease: SAMPLE_LEASE }),
       putOf("ttl", "value-ttl.", { ttlMs: hourMs }),
     ]);
-    const sizes = { pageBytes: 128, inlineBytesMax: 32 };
+    // On a busy machine, maintenance would take an earlier checkpoint and add a page file.
+    const options = { pageBytes: 128, inlineBytesMax: 32, skipsMaintenance: true };
     await withNode(
       dataDir,
       async ({ client, driver }) => {
@@ -36,7 +37,7 @@ export function checkpointSample(): Promise<Image> {
         await client.put("large", "value-large.".padEnd(100, "x"));
         await driver.saveSnapshot();
       },
-      sizes,
+      options,
     );
     return new Map([...imageOf(dataDir)].filter(([path]) => !path.startsWith("snapshots")));
   });

@@ -39,12 +39,14 @@ export async function startOffline<Result>(
   dataDir: string,
   stateMachine: StateMachine<Result>,
   stamps?: StampSource,
+  skipsMaintenance = false,
 ) {
   const storage = await openStorage(dataDir);
   const member = await startMember({
     storage,
     stateMachine,
     stamps,
+    skipsMaintenance,
     connect: (parts) => {
       const metrics = { peersRefused: 0 };
       const admission = new PeerAdmission({ ...parts, logger: silentLogger, metrics });
@@ -67,14 +69,25 @@ export interface OfflineNode {
   readonly snapshots: SnapshotStore;
 }
 
+interface OfflineOptions {
+  readonly pageBytes?: number;
+  readonly inlineBytesMax?: number;
+  readonly skipsMaintenance?: boolean;
+}
+
 /** Runs `use` on a started node. A single node has applied its whole log by then. */
 export async function withNode<T>(
   dataDir: string,
   use: (node: OfflineNode) => Promise<T>,
-  pageSizes: { readonly pageBytes?: number; readonly inlineBytesMax?: number } = {},
+  { skipsMaintenance, ...pageSizes }: OfflineOptions = {},
 ): Promise<T> {
   const store = new KvStateMachine(undefined, pageSizes);
-  const { driver, features, snapshots } = await startOffline(dataDir, store, kvStamps(store));
+  const { driver, features, snapshots } = await startOffline(
+    dataDir,
+    store,
+    kvStamps(store),
+    skipsMaintenance,
+  );
   try {
     const client = new EmbeddedClient(new KvNode(driver, store, features));
     const { members } = driver.status().configuration;
