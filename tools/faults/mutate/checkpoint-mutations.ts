@@ -39,6 +39,14 @@ export const checkpointMutations: readonly Mutation[] = [
     tests,
   },
   {
+    name: "full-disk-stops-unconverted-store",
+    breaks: "a store of format 1 serves although its pages do not fit on the disk",
+    file: `${checkpoints}/checkpointer.ts`,
+    find: 'return !this.#setup.pages.isConverted && isEngineError(this.#failure, "DISK_FULL");',
+    replace: "return false;",
+    tests: ["tools/checks/compatibility/stored-data/interrupted-conversion.test.ts"],
+  },
+  {
     name: "failed-flush-not-undone",
     breaks: "pages that did not fit on the disk are written by the next checkpoint",
     file: `${checkpoints}/flush-pages.ts`,

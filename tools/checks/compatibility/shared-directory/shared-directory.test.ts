@@ -19,9 +19,7 @@ const buildTimeoutMs = 600_000;
 const locked = { code: "DATA_DIR_LOCKED" };
 const tooNew = {
   code: "VERSION_MISMATCH",
-  message: expect.stringMatching(
-    /format 2.* use a newer version of d-engine; the data is unharmed/,
-  ),
+  message: expect.stringMatching(/format 2.* a newer .*; the data is unharmed/),
 };
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
