@@ -1,5 +1,7 @@
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { freePort } from "@d-engine/harness";
+import type { KvStore } from "@d-engine/kv/internal";
+import type { KvNode } from "@d-engine/node";
 import { RejoinRequired } from "@d-engine/server/internal";
 import { describe, expect, it } from "vitest";
 import { rejoining } from "../src/cli/node-lifetime.js";
@@ -41,8 +43,9 @@ async function cluster(config: Partial<EngineConfig> = {}) {
 
 /** Flips a bit of a stored value, as bad memory would. */
 function corrupt(engine: EmbeddedEngine): void {
-  const { bytes, from } = engine.localNode.store.readSource.records.parts("x");
-  bytes[from] ^= 1;
+  const store = (engine.localNode as KvNode).store.readSource as KvStore;
+  const { bytes, from } = store.records.parts("x")!;
+  bytes[from]! ^= 1;
 }
 
 async function metric(engine: EmbeddedEngine, name: string): Promise<string | undefined> {

@@ -21,10 +21,11 @@ it.each([
   }
   const { pin } = store.paged.forest.space;
   const before = pin.holders;
-  bed.unread = [];
+  const unread: (() => void)[] = [];
+  bed.unread = unread;
   const stream = open(bed);
   stream.send(everything);
-  await clock.advanceUntil(() => bed.unread.length > 0);
+  await clock.advanceUntil(() => unread.length > 0);
   expect(pin.holders).toBe(before + 1);
   stream.close();
   await clock.advanceUntil(() => pin.holders === before);

@@ -6,6 +6,7 @@ import { LEASE_KEYS_MAX } from "../src/leases/bounds.js";
 import { LeaseRestoration } from "../src/leases/lease-restoration.js";
 import { leaseSnapshotRecords } from "../src/leases/lease-snapshot.js";
 import { LeaseSnapshotReader } from "../src/leases/lease-snapshot-reader.js";
+import { Forest } from "../src/pages/forest.js";
 import type { WriteOutcome } from "../src/write-outcome.js";
 import { LeaseStoreTwin } from "./lease-store.js";
 
@@ -45,7 +46,7 @@ const recordsOf = (store: LeaseStoreTwin): SnapshotRecord[] => [
 
 function restored(records: Iterable<SnapshotRecord>, bound: ReadonlyMap<string, number>) {
   const reader = new LeaseSnapshotReader();
-  const restoration = new LeaseRestoration();
+  const restoration = new LeaseRestoration(new Forest());
   for (const [key, lease] of bound) if (lease !== 0) restoration.bind(lease, key);
   for (const record of records) restoration.add(reader.read(record));
   reader.checkComplete();

@@ -24,7 +24,7 @@ it.each(seeds)(
   },
 );
 
-function drawSizes(draw: Draw): PageSizes {
+function drawSizes(draw: Draw): Partial<PageSizes> {
   const pageBytes = [96, 200, 512, 4096][draw(4)]!;
   const inlineBytesMax = [0, 30, pageBytes / 4, 3 * pageBytes][draw(4)]!;
   return { pageBytes, inlineBytesMax, cacheBytes: pageBytes * [1, 8, 64, 100_000][draw(4)]! };

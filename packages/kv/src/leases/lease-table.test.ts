@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
+import { Forest } from "../pages/forest.js";
 import { EXPIRE_LEASES_MAX, LEASE_KEYS_MAX } from "./bounds.js";
-import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
+import { OWN_LEASE_IDS_FROM } from "./lease.js";
 import { LeaseTable } from "./lease-table.js";
 
 describe("LeaseTable", () => {
@@ -138,11 +139,19 @@ describe("LeaseTable", () => {
 
   it("does bounded work per lease when many leases expire within the same second", () => {
     let looks = 0;
-    const table = new LeaseTable();
+    const forest = new Forest();
+    const { pager } = forest.space;
+    const load = pager.load.bind(pager);
+    pager.load = (page) => {
+      looks++;
+      return load(page);
+    };
+    const table = new LeaseTable(forest);
     table.restoreClock({ nowMs: 1_000, ownLeases: 0 });
     const count = repeats(100_000);
-    for (let id = 1; id <= count; id++) table.add(countingLease(id, () => looks++));
-    const bound = 2 * Math.log2(count);
+    for (let id = 1; id <= count; id++) {
+      table.add({ id, ttlMs: 1, session: false, own: false, deadlineMs: (id * 7_919) % 1_000 });
+    }
     let ended = 0;
     while (ended < count) {
       looks = 0;
@@ -150,23 +159,9 @@ describe("LeaseTable", () => {
       expect(leases).toHaveLength(Math.min(EXPIRE_LEASES_MAX, count - ended));
       for (const { id } of leases) table.remove(id, 0);
       ended += leases.length;
-      expect(looks / leases.length).toBeLessThan(4 * bound);
+      expect(looks / leases.length).toBeGreaterThan(1);
+      expect(looks / leases.length).toBeLessThan(30);
     }
     expect(table.size).toBe(0);
   });
 });
-
-/** A lease that counts reads of its deadline. Every comparison reads it. */
-function countingLease(id: number, look: () => void): Lease {
-  const deadlineMs = (id * 7_919) % 1_000;
-  return {
-    id,
-    ttlMs: 1,
-    session: false,
-    own: false,
-    get deadlineMs() {
-      look();
-      return deadlineMs;
-    },
-  };
-}

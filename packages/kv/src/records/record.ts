@@ -27,23 +27,3 @@ export function recordValue(record: KvRecord): Uint8Array {
 export function valueBytes(record: KvRecord): number {
   return record.to - record.from;
 }
-
-/** Builds the successor of `previous`. Its value is the slice [`from`, `to`) of `memory`. */
-export function nextRecord(
-  previous: KvRecord | undefined,
-  memory: ArrayBufferLike,
-  from: number,
-  to: number,
-  revision: number,
-  lease: number,
-): KvRecord {
-  return {
-    memory,
-    from,
-    to,
-    createRevision: previous === undefined ? revision : previous.createRevision,
-    modRevision: revision,
-    version: previous === undefined ? 1 : previous.version + 1,
-    lease,
-  };
-}
