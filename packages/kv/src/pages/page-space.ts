@@ -1,6 +1,6 @@
 import { invariant } from "@d-engine/core";
 import { LargeValue } from "./address.js";
-import type { FilePin } from "./file-pins.js";
+import { FilePin } from "./file-pins.js";
 import { Page } from "./page.js";
 import { Pager } from "./pager.js";
 
@@ -71,6 +71,17 @@ export class PageSpace {
     this.epoch++;
     this.pin.idleTicks = 0;
     return this.pin;
+  }
+
+  /** Calls `take`, whose views keep no files. They may be read only while the state keeps those. */
+  withoutPin<T>(take: () => T): T {
+    const { pin } = this;
+    this.pin = new FilePin([]);
+    try {
+      return take();
+    } finally {
+      this.pin = pin;
+    }
   }
 
   /** Returns an empty page with room for `bytes`. */

@@ -134,6 +134,18 @@ describe("a view", () => {
     return { paged, view };
   }
 
+  it("is all that delays the deletion of a file, which a checkpoint does not", () => {
+    const paged = stored(2_000, 100);
+    const [first] = paged.disk.files.keys();
+    for (let at = 0; at < 2_000; at++) applyNext(paged.machine, put(name(at), "new"));
+    compact(paged);
+    while (paged.disk.files.has(first!) && paged.disk.last < 5) {
+      while (paged.clean());
+      paged.checkpoint();
+    }
+    expect(paged.disk.files.has(first!)).toBe(false);
+  });
+
   it("keeps its files while it is in use", () => {
     const { paged, view } = outdated();
     for (let round = 0; round < 30; round++) {

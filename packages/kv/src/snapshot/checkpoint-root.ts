@@ -27,7 +27,7 @@ const treesNamespace = KV_NAMESPACE.event + 1;
 /**
  * The part of a checkpoint that is not in trees: where the trees are, the counters, and what always
  * stays in memory. Sessions with their leases, ended aliases and users are encoded as in a snapshot.
- * Create it when the flush begins, and read it once that is committed.
+ * Create it when the flush begins, and read it once that is committed, before the next flush.
  */
 export class CheckpointRoot implements StateSnapshot {
   readonly lastApplied: LogIndex;
@@ -38,7 +38,8 @@ export class CheckpointRoot implements StateSnapshot {
     const { forest, revision, bytes, keyBytes, history, auth } = store;
     const counters = [revision, bytes, keyBytes, ...history.counters];
     const sessions = store.sessions.view();
-    const view = store.leases.view();
+    // A pin would keep every file that this checkpoint gives up for five more seconds.
+    const view = forest.space.withoutPin(() => store.leases.view());
     const leases = function* () {
       for (const { id } of sessions.sessions()) yield view.get!(id)!;
     };
