@@ -8,6 +8,7 @@ import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../lim
 import { PlainLock } from "../plain-lock.js";
 import { PlainPut } from "../plain-put.js";
 import { putGrows } from "../room/growth.js";
+import { checkRangeDeletes } from "../room/range-deletes.js";
 import { reserveFor } from "../room/reserve.js";
 import { readMarkedPut } from "../sessions/marked-put.js";
 import { checkPlainPut } from "./check-put.js";
@@ -106,6 +107,7 @@ export class CommandAdmission {
       refuse(`this ${command.kind} command needs the leader's timestamp`);
     }
     rules.checkState(command, store, this.#limits);
+    if (room?.disk !== undefined) checkRangeDeletes(command, store, room.disk);
     this.proposed.remember(bytes, command);
     if (hasSpace) return;
     const reserve = reserveFor(command, store, isDiskFull);

@@ -117,6 +117,35 @@ describe("a store on a full disk", () => {
   });
 });
 
+describe("the deletion of a range", () => {
+  const deletion = (from: string, to: string) =>
+    ({ kind: "deleteRange", key: bytes(from), rangeEnd: bytes(to) }) as const;
+
+  function storeOf(valueBytes: number, freeBytes: number) {
+    const store = storeOn(freeBytes);
+    for (let at = 1_000; at < 4_000; at++)
+      applyNext(store.machine, encoded(putOf(`k/${at}`, valueBytes)));
+    return store;
+  }
+
+  it("is refused if the disk cannot take its copy in the history, also in a transaction", () => {
+    const { refusalOf, setFree } = storeOf(1_000, 3 * MIB);
+    const all = deletion("k/", "k0");
+    expect(refusalOf(encoded(all))).toMatch(/about 4 MiB .* 3 MiB free: .* smaller ranges$/);
+    const halves = [deletion("k/", "k/25"), deletion("k/25", "k0")];
+    const txn = encoded({ kind: "txn", compares: [], success: [], failure: halves });
+    expect(refusalOf(txn)).toBeDefined();
+    expect(refusalOf(encoded(halves[0]!))).toBeUndefined();
+    setFree(5 * MIB);
+    expect(refusalOf(encoded(all))).toBeUndefined();
+  });
+
+  it("needs no free space if it is small, or its values are large", () => {
+    expect(storeOf(1_000, 0).refusalOf(encoded(deletion("k/", "k/15")))).toBeUndefined();
+    expect(storeOf(2_000, 0).refusalOf(encoded(deletion("k/", "k0")))).toBeUndefined();
+  });
+});
+
 describe("DiskReserve", () => {
   it("is nearly full below twice the reserve, and full below the reserve, without flapping", () => {
     const { machine, setFree } = storeOn(GIB);
