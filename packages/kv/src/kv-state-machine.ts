@@ -122,6 +122,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     this.paged = new StorePages(pager, {
       store: () => this.#store,
       lastApplied: () => this.#lastApplied,
+      disk: () => this.limits.room?.disk,
       restoreCheckpoint: () => this.restoreCheckpoint(),
     });
     this.limits = resolveKvLimits(limits);

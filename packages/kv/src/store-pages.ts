@@ -15,6 +15,7 @@ import { CheckpointRoot } from "./snapshot/checkpoint-root.js";
 export interface PagedMachine {
   store(): KvStore;
   lastApplied(): LogIndex;
+  disk(): PagedState["disk"];
   restoreCheckpoint(): StateRestoration;
 }
 
@@ -49,6 +50,10 @@ export class StorePages implements PagedState {
 
   get freedBytes(): number {
     return this.forest.space.freedBytes;
+  }
+
+  get disk(): PagedState["disk"] {
+    return this.#machine.disk();
   }
 
   get counts(): PagedState["counts"] {

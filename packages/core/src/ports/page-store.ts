@@ -87,6 +87,8 @@ export interface PageFlush {
 export interface PagedState extends ChangedPages {
   /** About how many stored bytes the state has stopped using since the last flush. */
   readonly freedBytes: number;
+  /** The space that is kept free for deletes, and whether the disk is down to it. */
+  readonly disk: { readonly reserveBytes: number; readonly isFull: boolean } | undefined;
   /** Figures for metrics. The state's files have `fileBytes`, of which `liveBytes` are in use. */
   readonly counts: {
     readonly cachedBytes: number;

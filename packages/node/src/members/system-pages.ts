@@ -15,6 +15,9 @@ export function withSystemRecords(
     get freedBytes() {
       return inner.freedBytes;
     },
+    get disk() {
+      return inner.disk;
+    },
     get counts() {
       return inner.counts;
     },

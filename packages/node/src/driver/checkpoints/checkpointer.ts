@@ -9,9 +9,10 @@ import {
   CheckpointWriter,
   type CheckpointWriterSetup,
 } from "./checkpoint-writer.js";
+import { DiskPressure } from "./disk-pressure.js";
 
 export interface CheckpointerSetup extends CheckpointWriterSetup {
-  readonly budget: Pick<LogBudget, "isDue" | "replayMs" | "mark" | "covered">;
+  readonly budget: Pick<LogBudget, "isDue" | "replayMs" | "logBytes" | "mark" | "covered">;
   readonly logger: Logger;
   /** If true, pages are only written to limit memory, or on request. */
   readonly skipsMaintenance?: boolean | undefined;
@@ -46,10 +47,13 @@ export class Checkpointer {
   readonly #setup: CheckpointerSetup;
   readonly #writer: CheckpointWriter;
   readonly #backOff: Cooldown;
+  readonly #pressure: DiskPressure;
   #task: Promise<void> | undefined;
   #isRootless = false;
   /** The last failure, until pages have been written again. */
   #failure: Error | undefined;
+  /** Whether that failure came from a disk that really had too little free space. */
+  #lackedSpace = false;
   #isClosed = false;
 
   /** Whether the next checkpoint is due, whatever has been applied. */
@@ -60,6 +64,8 @@ export class Checkpointer {
   #cleaning: Iterator<void> | undefined;
   /** The effort for which no file was worth cleaning, since the last flush. */
   #cleanFor: CleaningEffort | undefined;
+  /** Whether no file was worth cleaning, since the full disk was last measured. */
+  #isCleanForFullDisk = false;
   /** Cleaning gets a slice between any two flushes, or steady writes would starve it. */
   #isCleaningNext = false;
   #tickedIndex: LogIndex;
@@ -69,14 +75,19 @@ export class Checkpointer {
     this.#setup = setup;
     this.#writer = new CheckpointWriter(setup);
     this.#backOff = new Cooldown(setup.clock);
+    this.#pressure = new DiskPressure(setup);
     this.#tickedIndex = setup.stateMachine.lastApplied;
   }
 
-  /** Whether applying must wait, so that changed pages stay bounded. */
+  /** Whether applying must wait, so that changed pages stay bounded and can be written. */
   get holdsApply(): boolean {
     const { state, isWithinEntry } = this.#setup;
     const share = state.changedBytes / state.changedBytesMax;
     if (this.#failure !== undefined) return share >= changedLimits.failing && !this.#keepsInMemory;
+    const pressure = this.#pressure;
+    const needsSpace = pressure.awaitsUnusedFiles || (pressure.isTight && this.#task !== undefined);
+    // Files are given up only by a checkpoint, which needs the end of the entry.
+    if (needsSpace && !isWithinEntry()) return true;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.
     return share >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
@@ -108,6 +119,7 @@ export class Checkpointer {
       .finally(() => {
         this.#task = undefined;
         this.#isRootless = false;
+        this.#measure();
         this.check();
         this.#setup.resumeApply();
       });
@@ -120,11 +132,15 @@ export class Checkpointer {
     this.#tickedIndex = stateMachine.lastApplied;
     state.tick();
     this.#mayHaveGarbage = true;
+    const wasFull = this.#pressure.isFull;
+    this.#measure();
     if (!skipsMaintenance && this.#task === undefined) {
       if (isIdle && pages.isConverted) this.#checkIdle();
+      if (this.#pressure.wantsCheckpoint) this.#isWanted = true;
       this.#planCleaning(isIdle ? "idle" : "busy");
     }
     this.check();
+    if (wasFull) this.#setup.resumeApply();
   }
 
   /** Asks for a checkpoint. */
@@ -193,11 +209,13 @@ export class Checkpointer {
   #nextTask(): Promise<void> | undefined {
     const { state, stateMachine, pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
     const isAsked = this.#callers !== undefined;
-    if (this.#failure !== undefined && !isAsked && !this.#backOff.over) return undefined;
-    if (this.#mayHaveGarbage) {
+    const backsOff = this.#failure !== undefined && !isAsked && !this.#backOff.over;
+    if (this.#mayHaveGarbage && (!backsOff || this.#lackedSpace)) {
       this.#mayHaveGarbage = false;
       if (pages.hasGarbage((file) => state.needs(file))) return this.#sweep();
     }
+    if (backsOff) return undefined;
+    if (this.#pressure.isFull) this.#planCleaningOfFullDisk();
     if (this.#cleaning !== undefined && this.#isCleaningNext)
       return this.#cleanSlice(this.#cleaning);
     // Empty trees can exceed a tiny limit, but a checkpoint before the first entry writes nothing.
@@ -214,6 +232,20 @@ export class Checkpointer {
     return this.#cleaning === undefined ? undefined : this.#cleanSlice(this.#cleaning);
   }
 
+  #measure(): void {
+    if (this.#isClosed) return;
+    if (!this.#setup.skipsMaintenance) this.#pressure.measure();
+    this.#isCleanForFullDisk = false;
+    if (!this.#lackedSpace || !this.#fits) return;
+    this.#lackedSpace = false;
+    this.#backOff.succeeded();
+  }
+
+  get #fits(): boolean {
+    const { state, pages } = this.#setup;
+    return state.changedBytes < (pages.freeBytes() ?? Number.POSITIVE_INFINITY);
+  }
+
   #checkIdle(): void {
     const { state, pages, budget, clock } = this.#setup;
     if (clock.nowMs() < this.#idleDueMs) return;
@@ -224,7 +256,15 @@ export class Checkpointer {
     this.#isWanted = true;
   }
 
+  #planCleaningOfFullDisk(): void {
+    if (this.#cleaning !== undefined || this.#isWanted || this.#isCleanForFullDisk) return;
+    this.#isCleanForFullDisk = true;
+    const bytesMax = this.#pressure.cleaningBytes;
+    if (bytesMax > 0) this.#cleaning = this.#setup.state.clean("thorough", bytesMax);
+  }
+
   #planCleaning(effort: CleaningEffort): void {
+    if (this.#pressure.isFull) return;
     if (this.#cleaning !== undefined || this.#isWanted || this.#cleanFor === effort) return;
     this.#cleanFor = effort;
     this.#clean(effort);
@@ -299,6 +339,7 @@ export class Checkpointer {
   async #written(write: () => Promise<void>): Promise<void> {
     await write();
     this.#failure = undefined;
+    this.#lackedSpace = false;
     this.#backOff.succeeded();
     this.#mayHaveGarbage = true;
     this.#cleanFor = undefined;
@@ -314,6 +355,7 @@ export class Checkpointer {
       return failed(error instanceof Error ? error : new Error(String(error)));
     }
     this.#failure = error;
+    this.#lackedSpace = error.code === "DISK_FULL" && !this.#fits;
     counters.checkpointsFailed += 1;
     const line = `checkpoint failed, next attempt in ${this.#backOff.failed()} ms at the earliest`;
     logger[error.code === "DISK_FULL" ? "warn" : "error"](`${line}: ${error.message}`, { error });

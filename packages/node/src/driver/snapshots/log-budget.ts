@@ -70,6 +70,11 @@ export class LogBudget {
     return this.#since.replayMs;
   }
 
+  /** About the disk space of the log since the newest snapshot or checkpoint. */
+  get logBytes(): number {
+    return Math.max(this.#since.bytes, this.#diskBytes);
+  }
+
   entryApplied(entry: Entry): void {
     this.#since.add(entry);
   }
@@ -114,7 +119,7 @@ export class LogBudget {
     const since = this.#since;
     const { snapshotLogBytes, snapshotEntries } = this.#setup.options;
     const mayBeDue =
-      Math.max(since.bytes, this.#diskBytes) >= Math.min(snapshotLogBytes, loneLogBytes) ||
+      this.logBytes >= Math.min(snapshotLogBytes, loneLogBytes) ||
       since.entries >= snapshotEntries ||
       since.replayMs >= checkpointReplayMs;
     return mayBeDue && this.excess >= 1;
@@ -126,7 +131,7 @@ export class LogBudget {
     const snapshotBytes = this.#snapshotBytes;
     const isLarge = !this.isPaged && snapshotBytes > smallSnapshotBytes;
     // Lone writes are padded to whole sectors, so they take far more disk space than their entries.
-    const paddedBytes = Math.max(since.bytes, this.#diskBytes);
+    const paddedBytes = this.logBytes;
     const bytes = this.#isLoneDefault("snapshotLogBytes") ? paddedBytes : since.bytes;
     const bySize = isLarge ? paddedBytes / this.#amortizingBytes(snapshotBytes) : Infinity;
     const byEntries = since.entries / this.#setup.options.snapshotEntries;

@@ -74,7 +74,7 @@ export class LogPurger {
   }
 
   /**
-   * Purges now, for an operator. Unless `logTailBytes` is set, only the part of the tail stays that
+   * Purges now, for an operator or a full disk. Unless `logTailBytes` is set, only the part of the tail stays that
    * a follower of this leader still lacks. The holds apply as always. Rejects if the purge fails.
    */
   async purgeAll(): Promise<void> {
@@ -82,6 +82,11 @@ export class LogPurger {
     if (this.#closed) return;
     const base = this.#deepestPoint();
     if (base !== undefined) await this.#purgeTo(base);
+  }
+
+  /** Whether `purgeAll` would remove anything. */
+  get mayPurge(): boolean {
+    return this.#deepestPoint() !== undefined;
   }
 
   /** Why `purgeAll` would leave files that the newest snapshot covers, if it would. */

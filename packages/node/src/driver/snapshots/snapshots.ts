@@ -273,8 +273,13 @@ export class Snapshots {
   }
 
   #checkpointed(): void {
-    this.#maintained?.purger.check();
+    this.#checkLog();
     this.#paged?.removeSnapshots();
+  }
+
+  #checkLog(): void {
+    this.#maintained?.purger.check();
+    this.#maintained?.releaser.check(this.#setup.stateMachine.paged?.disk?.isFull === true);
   }
 
   get #maintained(): Parts | undefined {
@@ -290,7 +295,7 @@ export class Snapshots {
     if (this.#paged === undefined) this.#maintained?.maker.check();
     else if (this.#parts?.sender.hold !== undefined || this.#saving > 0) this.#paged.snapshotUsed();
     this.#parts?.checkpoints?.tick();
-    this.#maintained?.purger.check();
+    this.#checkLog();
   }
 
   /** Called after each step of the core. */

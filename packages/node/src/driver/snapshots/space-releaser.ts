@@ -1,6 +1,7 @@
 import {
   type Clock,
   EngineError,
+  type Logger,
   type LogStore,
   type SnapshotLabel,
   type SnapshotStore,
@@ -15,10 +16,11 @@ export interface SpaceReleaserSetup {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly logTap?: Pick<LogTap, "hurry"> | undefined;
   readonly maker: Pick<SnapshotMaker, "save">;
-  readonly checkpoints?: Pick<Checkpoints, "isInEffect" | "compact"> | undefined;
-  readonly purger: Pick<LogPurger, "purgeAll" | "keptFor">;
+  readonly checkpoints?: Pick<Checkpoints, "isInEffect" | "index" | "compact"> | undefined;
+  readonly purger: Pick<LogPurger, "purgeAll" | "mayPurge" | "keptFor">;
 }
 
 /** How long to wait until continuous backup has uploaded the entries that it holds. */
@@ -27,8 +29,8 @@ const pollMs = 50;
 const pieceBytes = 256 * 1024;
 
 /**
- * Returns disk space to the file system when an operator asks for it. Every step is one that a node
- * also takes by itself, so a crash between any two loses nothing (rule: log-replay).
+ * Returns disk space to the file system when an operator asks for it, or the disk is full. Every step
+ * is one that a node also takes otherwise, so a crash between any two loses nothing (rule: log-replay).
  */
 export class SpaceReleaser {
   readonly #setup: SpaceReleaserSetup;
@@ -36,6 +38,9 @@ export class SpaceReleaser {
   #ended: Promise<unknown> = Promise.resolve();
   /** The run that has not begun, which all new callers share. */
   #next: Promise<LogKeptFor | undefined> | undefined;
+  /** The checkpoint up to which the log was last released, since the disk became full. */
+  #releasedIndex: number | undefined;
+  #isReleasingLog = false;
   #closed = false;
 
   constructor(setup: SpaceReleaserSetup) {
@@ -52,6 +57,25 @@ export class SpaceReleaser {
     this.#next = run;
     this.#ended = Promise.allSettled([run]);
     return run;
+  }
+
+  /** Call it periodically. On a full disk, the log keeps no spare files and no unneeded tail. */
+  check(isDiskFull: boolean): void {
+    const { checkpoints, purger, logger } = this.#setup;
+    if (!isDiskFull) this.#releasedIndex = undefined;
+    if (!isDiskFull || !checkpoints?.isInEffect || this.#isReleasingLog || this.#closed) return;
+    if (this.#releasedIndex === checkpoints.index && !purger.mayPurge) return;
+    this.#releasedIndex = checkpoints.index;
+    this.#isReleasingLog = true;
+    this.#ended = this.#ended
+      .then(() => this.#releaseLog())
+      .catch((error: unknown) => {
+        // The next checkpoint brings another attempt.
+        if (!this.#closed) logger.warn(`shrinking the log failed: ${String(error)}`, { error });
+      })
+      .finally(() => {
+        this.#isReleasingLog = false;
+      });
   }
 
   /** Resolves once no file is in use. */
@@ -71,12 +95,17 @@ export class SpaceReleaser {
       await snapshots.removeOlder?.();
     }
     await this.#awaitBackup();
+    await this.#releaseLog();
+    return purger.keptFor;
+  }
+
+  async #releaseLog(): Promise<void> {
+    const { purger } = this.#setup;
     await purger.purgeAll();
     await this.#shrink();
     // On a full disk, the log could leave its segment only now.
     await purger.purgeAll();
     await this.#shrink();
-    return purger.keptFor;
   }
 
   async #shrink(): Promise<void> {

@@ -1,0 +1,171 @@
+import { encodeDelete, Slab } from "@d-engine/codec";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "@d-engine/core";
+import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
+import { DiskReserve, NO_QUOTA } from "@d-engine/kv/internal";
+import { describe, expect, it } from "vitest";
+import { silentLogger } from "../../../../core/src/ports/logger.js";
+import { Counters } from "../metrics/metrics.js";
+import type { BudgetMark } from "../snapshots/log-budget.js";
+import { put, utf8 } from "../testing/commands.js";
+import { kv } from "../testing/kv-commands.js";
+import { SizedPages } from "../testing/sized-pages.js";
+import { VirtualClock } from "../testing/virtual-clock.js";
+import { Checkpointer } from "./checkpointer.js";
+
+const MIB = 2 ** 20;
+const sizeBytes = 4 * MIB;
+const tickMs = 500;
+const heldTicksMax = 60;
+const keyOf = (at: number): string => `k/${String(at).padStart(5, "0")}`;
+const slab = new Slab();
+
+/** A store without history and its checkpointer, on a disk with a reserve of 1 MiB. */
+class Bed {
+  readonly clock = new VirtualClock();
+  readonly pages = new SizedPages(sizeBytes);
+  readonly counters = new Counters();
+  readonly disk = new DiskReserve(() => ({ freeBytes: this.pages.freeBytes(), sizeBytes }));
+  readonly store = new KvStateMachine(
+    { room: new MemoryQuota(NO_QUOTA, this.disk) },
+    { changedBytesMax: this.disk.reserveBytes / 5 },
+  );
+  readonly budget = {
+    isDue: false,
+    replayMs: 0,
+    logBytes: 0,
+    mark: () => ({}) as BudgetMark,
+    covered: () => {
+      this.budget.logBytes = 0;
+    },
+  };
+  readonly checkpointer: Checkpointer;
+  keys = 0;
+  /** The longest time for which applying was held. */
+  heldTicks = 0;
+
+  constructor() {
+    this.store.paged.attach(this.pages);
+    const members = [{ id: 1 as NodeId, address: "a:1", status: "active" }] as const;
+    this.checkpointer = new Checkpointer({
+      ...{ clock: this.clock, pages: this.pages, counters: this.counters, budget: this.budget },
+      ...{ state: this.store.paged, stateMachine: this.store, logger: silentLogger },
+      authorId: 1 as NodeId,
+      node: { termAt: () => 1 as Term },
+      configuration: { current: { logId: LOG_ORIGIN, members, outgoingVoters: undefined } },
+      isWithinEntry: () => false,
+      resumeApply: () => undefined,
+      onDurable: () => this.disk.measure(),
+      failed: (error) => expect.unreachable(String(error)),
+    });
+  }
+
+  static async full(): Promise<Bed> {
+    const bed = new Bed();
+    while (!bed.disk.isFull) await bed.apply(put(keyOf(bed.keys++), "v".repeat(500)));
+    await bed.ticks(2);
+    return bed;
+  }
+
+  /** Applies a command as soon as the checkpointer allows it. */
+  async apply(command: Uint8Array): Promise<void> {
+    const { store, checkpointer } = this;
+    for (let ticks = 0; checkpointer.holdsApply; ticks++) {
+      expect(ticks, "the ticks for which applying was held").toBeLessThan(heldTicksMax);
+      this.heldTicks = Math.max(this.heldTicks, ticks);
+      await (ticks === 0
+        ? this.clock.advanceUntil(() => !checkpointer.holdsApply, 1)
+        : this.ticks(1));
+    }
+    store.apply((store.lastApplied + 1) as LogIndex, command);
+    if (store.revision > store.oldestRevision) {
+      const compact = kv({ kind: "compact", revision: store.revision });
+      store.apply((store.lastApplied + 1) as LogIndex, compact);
+    }
+    checkpointer.check();
+  }
+
+  /** Deletes every third key, in an order that touches all files all the time. */
+  async deleteThird(afterEach?: () => void): Promise<void> {
+    const count = Math.floor(this.keys / 3);
+    for (let at = 0; at < count; at++) {
+      await this.apply(encodeDelete(slab, utf8(keyOf(3 * ((at * 7_919) % count)))));
+      afterEach?.();
+    }
+  }
+
+  async ticks(count: number): Promise<void> {
+    for (let tick = 0; tick < count; tick++) {
+      this.disk.measure();
+      this.checkpointer.tick();
+      await this.clock.advance(tickMs);
+    }
+  }
+}
+
+describe("A checkpointer on a full disk", () => {
+  it("cleans as fast as scattered deletes make garbage, and gives their space back", async () => {
+    const bed = await Bed.full();
+    const { bytes } = bed.pages;
+    let freeBytesMin = sizeBytes;
+    await bed.deleteThird(() => {
+      freeBytesMin = Math.min(freeBytesMin, bed.pages.freeBytes());
+    });
+    expect(freeBytesMin).toBeGreaterThan(0.6 * MIB);
+    await bed.ticks(2);
+    expect(bed.counters.checkpointsFailed).toBe(0);
+    expect(bed.disk.isFull).toBe(false);
+    expect(bed.pages.bytes).toBeLessThan(bytes);
+    expect(bed.heldTicks).toBe(0);
+  });
+
+  it("waits for the files that views keep, instead of running out of space", async () => {
+    const bed = await Bed.full();
+    await bed.deleteThird(() => bed.store.paged.forest.space.freeze());
+    await bed.ticks(24);
+    expect(bed.counters.checkpointsFailed).toBe(0);
+    expect(bed.disk.isFull).toBe(false);
+  });
+
+  it("lets applying go on if a download keeps the files for long", async () => {
+    const bed = await Bed.full();
+    bed.store.paged.forest.space.freeze().hold();
+    await bed.apply(kv({ kind: "deleteRange", key: utf8("k/"), rangeEnd: utf8(keyOf(1_000)) }));
+    await bed.apply(put("next", ""));
+    bed.pages.sizeBytes -= 0.25 * MIB;
+    await bed.ticks(20);
+    expect(bed.pages.bytes).toBeGreaterThan(bed.store.paged.counts.fileBytes + MIB / 4);
+    expect(bed.pages.freeBytes()).toBeLessThan(0.4 * MIB);
+    expect(bed.checkpointer.holdsApply).toBe(false);
+  });
+
+  it("takes a checkpoint at the next tick if that lets go of some log", async () => {
+    const bed = await Bed.full();
+    for (let at = 0; at < 100; at++) await bed.apply(put("lock", String(at)));
+    bed.budget.logBytes = MIB / 10;
+    await bed.ticks(1);
+    expect(bed.pages.newest?.index).toBe(bed.store.lastApplied);
+  });
+
+  it("writes nothing once there is nothing to gain", async () => {
+    const bed = await Bed.full();
+    bed.pages.sizeBytes -= MIB / 4;
+    await bed.apply(put("lock", ""));
+    await bed.ticks(24);
+    const { created } = bed.pages;
+    await bed.ticks(200);
+    expect(bed.disk.isFull).toBe(true);
+    expect(bed.pages.created).toBe(created);
+  });
+
+  it("repeats a checkpoint that did not fit as soon as there is space", async () => {
+    const bed = await Bed.full();
+    bed.pages.sizeBytes = 0;
+    await bed.apply(put("lock", ""));
+    bed.checkpointer.request();
+    await bed.ticks(40);
+    expect(bed.counters.checkpointsFailed).toBeGreaterThan(2);
+    bed.pages.sizeBytes = sizeBytes;
+    await bed.ticks(1);
+    expect(bed.pages.newest?.index).toBe(bed.store.lastApplied);
+  });
+});
