@@ -492,6 +492,16 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
+   * Whether the newest revision alone exceeds `historyBytesMax` on a full disk, as after the deletion
+   * of a large prefix. It cannot be compacted before another write, which the disk refuses.
+   * @internal
+   */
+  get needsRevision(): boolean {
+    if (!this.paged.disk?.isFull || this.oldestRevision < this.revision) return false;
+    return this.historyBytes > this.limits.historyBytesMax;
+  }
+
+  /**
    * Frees some unused memory, as each write also does, and returns whether more may be left. Call
    * it periodically, or an idle store keeps the memory of its compacted history.
    */

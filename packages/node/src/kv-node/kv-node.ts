@@ -4,10 +4,12 @@ import {
   CodecError,
   decodeKvQuery,
   encodeKvWrite,
+  encodePut,
   type KvQuery,
   type KvQueryResult,
   keyToString,
   Slab,
+  stringToKey,
   withIdentity,
 } from "@d-engine/codec";
 import { isWaitingExchange } from "@d-engine/codec/internal";
@@ -192,6 +194,8 @@ export class KvNode implements LocalNode {
         return features.refusal(level) === undefined;
       },
       propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
+      addRevision: () =>
+        this.write(encodePut(this.#maintenanceSlab, scratchKey, new Uint8Array(0), 1)),
       historyRetentionMs: options.historyRetentionMs,
       renewal: {
         store,
@@ -589,6 +593,9 @@ function finishApplied<T>(finish: (outcome: WriteOutcome) => T, outcome: WriteOu
     throw isUnreadableState(error) ? stoppedWhileProposed(error) : error;
   }
 }
+
+/** A key that a full disk accepts. `d-engine compact` uses it too. */
+const scratchKey = stringToKey("_coordination/compact");
 
 function asIs(outcome: WriteOutcome): WriteOutcome {
   return outcome;

@@ -45,6 +45,7 @@ class Bench {
       leadsIn: () => this.term,
       allowed: () => this.allowed,
       propose: (command, stampMs) => this.#propose(command, stampMs),
+      addRevision: async () => undefined,
       historyRetentionMs,
       renewal: { store: new KvStateMachine(), renew: async () => undefined },
     });

@@ -16,6 +16,8 @@ export interface MaintenanceProposerSetup {
   /** Whether history may be compacted, which requires every member to support the command. */
   readonly allowed: () => boolean;
   readonly propose: ProposeMaintenance;
+  /** Makes a write that leaves nothing behind, so that the revision before it can be compacted. */
+  readonly addRevision: () => Promise<unknown>;
   readonly renewal: ElectionRenewalSetup;
   /** How long to keep history. With 0, only the store's size limits apply. */
   readonly historyRetentionMs: number;

@@ -19,6 +19,7 @@ export interface StoreMaintenanceSetup {
   readonly resumedMs: number;
   readonly allowed: () => boolean;
   readonly propose: ProposeMaintenance;
+  readonly addRevision: () => Promise<unknown>;
   readonly renewal: ElectionRenewalSetup;
 }
 
@@ -28,7 +29,7 @@ export class StoreMaintenance {
   readonly #expiry: Expiry;
   readonly #renewal: ElectionRenewal;
   /** The kinds of command in flight, other than expiry. At most one of each kind is in flight. */
-  readonly #inFlight = new Set<MaintenanceCommand["kind"]>();
+  readonly #inFlight = new Set<MaintenanceCommand["kind"] | "revision">();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: StoreMaintenanceSetup) {
@@ -46,6 +47,7 @@ export class StoreMaintenance {
     this.#expiry.pump();
     this.#writeTime();
     this.#compact();
+    this.#addRevision();
   }
 
   /** Clock time of the next lease renewal or expiry. Other maintenance is not urgent. */
@@ -80,17 +82,25 @@ export class StoreMaintenance {
     this.#start(command, time.nowMs());
   }
 
+  #addRevision(): void {
+    const { store, allowed, addRevision } = this.#setup;
+    if (store.needsRevision && allowed()) this.#once("revision", addRevision);
+  }
+
   #start(command: MaintenanceCommand, stampMs: number): void {
-    const { kind } = command;
+    this.#once(command.kind, () => this.#setup.propose(command, stampMs));
+  }
+
+  #once(kind: MaintenanceCommand["kind"] | "revision", propose: () => Promise<unknown>): void {
     if (this.#inFlight.has(kind)) return;
     this.#inFlight.add(kind);
     const done = (): void => {
       this.#inFlight.delete(kind);
     };
-    this.#pausingOnFailure(this.#setup.propose(command, stampMs)).then(done, done);
+    this.#pausingOnFailure(propose()).then(done, done);
   }
 
-  async #pausingOnFailure(proposal: Promise<void>): Promise<void> {
+  async #pausingOnFailure(proposal: Promise<unknown>): Promise<void> {
     const { clock } = this.#setup;
     try {
       await proposal;

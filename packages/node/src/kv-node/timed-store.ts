@@ -14,6 +14,8 @@ export interface TimedStore {
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined;
   /** Returns the revision to compact to, if the history exceeds its limits. */
   compactionDue(): number | undefined;
+  /** Whether a full disk can get its space back only once there is a newer revision. */
+  readonly needsRevision: boolean;
   /** Frees some unused memory, and returns whether more may be left. */
   reclaim(): boolean;
 }

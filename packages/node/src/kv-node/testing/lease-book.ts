@@ -8,6 +8,7 @@ export class LeaseBook implements TimedStore {
   revision = 0;
   oldestRevision = 1;
   wantsCompaction: number | undefined;
+  needsRevision = false;
   /** Expired leases, in log order. */
   readonly ended: number[] = [];
   readonly #deadlines = new Map<number, number>();
