@@ -1,7 +1,7 @@
 import { connectAdmin, isEngineError } from "d-engine/client";
 import { queue } from "d-engine/jobs";
 import { DiskBed, until } from "./disk-bed.js";
-import { type DiskScenario, demand } from "./scenario.js";
+import { type DiskScenario, demand, works } from "./scenario.js";
 
 type Client = Awaited<ReturnType<DiskBed["connect"]>>;
 
@@ -23,16 +23,6 @@ async function putUntilRefused(client: Client): Promise<string> {
     }
   }
   return "nothing";
-}
-
-async function works(action: () => Promise<unknown>): Promise<boolean> {
-  try {
-    await action();
-    return true;
-  } catch (error) {
-    if (isEngineError(error, "DISK_FULL")) return false;
-    throw error;
-  }
 }
 
 /** Checks reads, leases and health while a node refuses writes, then that it recovers unaided. */

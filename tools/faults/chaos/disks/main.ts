@@ -11,12 +11,14 @@ Usage: npm run disk-faults -- [options] [GROUP …]
 Groups (default: all):
   io-errors       a write, sync or rename fails once
   disk-full       the disk runs out of space
+  disk-drained    the store fills its disk, and data is deleted
   slow-disks      each sync takes seconds
   refused-starts  the directory is in use, read-only or in a newer format
   blocked-nodes   the disk, the event loop or the log pipe hangs
 
 Options:
-  --json  print one JSON line per scenario
+  --only TEXT  run only the scenarios whose names contain the text
+  --json       print one JSON line per scenario
   --help
 
 Exit codes: 0 all scenarios passed or were skipped, 1 a scenario failed, 2 bad arguments.`;
@@ -51,6 +53,7 @@ async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
+      only: { type: "string", default: "" },
       json: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
     },
@@ -62,7 +65,10 @@ async function main(): Promise<number> {
   const unknown = positionals.find((name) => !DISK_SCENARIOS.some(({ group }) => group === name));
   if (unknown !== undefined) throw new RangeError(`unknown group "${unknown}"`);
   const groups = new Set(positionals);
-  const chosen = DISK_SCENARIOS.filter(({ group }) => groups.size === 0 || groups.has(group));
+  const chosen = DISK_SCENARIOS.filter(
+    ({ group, name }) => (groups.size === 0 || groups.has(group)) && name.includes(values.only),
+  );
+  if (chosen.length === 0) throw new RangeError(`no scenario is named like "${values.only}"`);
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
   let failed = 0;
   for (const scenario of chosen) {

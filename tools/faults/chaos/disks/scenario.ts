@@ -1,3 +1,5 @@
+import { isEngineError } from "d-engine/client";
+
 /** A capability that a scenario needs besides Node.js. */
 export type Need = "strace" | "mount";
 
@@ -5,6 +7,7 @@ export type Need = "strace" | "mount";
 export type DiskGroup =
   | "io-errors"
   | "disk-full"
+  | "disk-drained"
   | "slow-disks"
   | "refused-starts"
   | "blocked-nodes";
@@ -18,6 +21,17 @@ export interface DiskScenario {
   readonly quick: boolean;
   /** Resolves with a short summary, or rejects if a guarantee was broken. */
   run(): Promise<string>;
+}
+
+/** Resolves with false if the action is refused with `DISK_FULL`. */
+export async function works(action: () => Promise<unknown>): Promise<boolean> {
+  try {
+    await action();
+    return true;
+  } catch (error) {
+    if (isEngineError(error, "DISK_FULL")) return false;
+    throw error;
+  }
 }
 
 /** Throws `message` unless `condition` holds. */
