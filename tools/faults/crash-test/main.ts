@@ -5,7 +5,8 @@ import { type CrashTestReport, runCrashTest } from "./run.js";
 
 const printedMax = 10;
 const help = `Kills a node with SIGKILL at random moments during writes, and checks after each restart that
-every acknowledged write is present and no refused write is.
+every acknowledged write is present and no refused write is. Every second kill is aimed at a new page
+file, a root, a deletion, the end of a cleaning, or the conversion from format 1.
 
 Usage: npm run crash-test -- [options]
 
@@ -56,8 +57,13 @@ function positive(name: string, text: string): number {
 }
 
 function print(report: CrashTestReport): void {
-  const { violations, ...figures } = report;
+  const { violations, aimed, ...figures } = report;
   for (const [name, value] of Object.entries(figures)) console.log(`${name.padEnd(14)} ${value}`);
+  console.log(
+    `${"aimed".padEnd(14)} ${Object.entries(aimed)
+      .map((entry) => entry.join(" "))
+      .join(", ")}`,
+  );
   for (const violation of violations.slice(0, printedMax)) console.log(`FOUND: ${violation}`);
   if (violations.length > printedMax) console.log(`and ${violations.length - printedMax} more`);
   console.log(

@@ -20,7 +20,8 @@ export interface WorkloadOptions {
   readonly onAcknowledged: () => void;
 }
 
-const ownKeys = 8;
+/** Half of the writes go to a few hot keys. All keys together exceed the cache. */
+const ownKeys = { hot: 8, all: 128 } as const;
 const sharedKeys = 12;
 const timeoutMs = 30_000;
 const keyBytesMax = 4096;
@@ -53,7 +54,7 @@ class Caller {
     this.#options = options;
     this.#callOptions = { timeoutMs, signal: options.abandon };
     this.#random = random;
-    for (let n = 0; n < ownKeys; n++) {
+    for (let n = 0; n < ownKeys.all; n++) {
       const key = `own/${number}/${n}`;
       this.#known.set(key, options.base.values.get(key));
     }
@@ -101,7 +102,8 @@ class Caller {
   }
 
   async #writeOwn(): Promise<boolean> {
-    const key = `own/${this.#number}/${this.#random.below(ownKeys)}`;
+    const keys = this.#random.chance(0.5) ? ownKeys.hot : ownKeys.all;
+    const key = `own/${this.#number}/${this.#random.below(keys)}`;
     const known = this.#known.get(key);
     const dice = this.#random.next();
     const operation = dice < 0.12 ? "delete" : dice < 0.35 ? "compareAndSwap" : "put";
