@@ -37,7 +37,9 @@ export class EtcdWatcher {
       this.#record({ kind: "problem", who: this.#name, what });
       return;
     }
-    if (created && this.#next === 0) {
+    // The confirmation of a resumed watch has the newest revision, whose events are yet to come.
+    if (created && this.#next !== 0) return;
+    if (created) {
       this.#record({ kind: "watch began", watch: this.#name, afterRevision: revision });
     }
     if (events.length > 0) {
