@@ -119,10 +119,12 @@ export class DiskBed implements AsyncDisposable {
     }
   }
 
-  /** Returns the value of a node's first sample of the named metric. */
-  async metric(node: Host, name: string): Promise<number> {
+  /** Returns the value of a node's first sample of the named metric that has this label. */
+  async metric(node: Host, name: string, label = ""): Promise<number> {
     const response = await fetch(`http://127.0.0.1:${this.#adminPorts[node - 1]}/metrics`);
-    const line = (await response.text()).split("\n").find((each) => each.startsWith(`${name}{`));
+    const line = (await response.text())
+      .split("\n")
+      .find((each) => each.startsWith(`${name}{`) && each.includes(label));
     return Number(line?.split(" ").at(-1));
   }
 

@@ -9,7 +9,7 @@ how they behave. Some scenarios need root and strace.
 Usage: npm run disk-faults -- [options] [GROUP …]
 
 Groups (default: all):
-  io-errors       a write, sync or rename fails once
+  io-errors       a write, sync, rename or read fails, or a bit flips
   disk-full       the disk runs out of space
   disk-drained    the store fills its disk, and data is deleted
   slow-disks      each sync takes seconds

@@ -47,14 +47,14 @@ describe("processes that share a directory", () => {
     },
   );
 
-  it("wait for a host that is replaying a long log", async () => {
-    const writer = await EmbeddedEngine.start(directory, { snapshotEntries: 1_000_000 });
+  it("start and take over on a store that is larger than their cache", async () => {
+    const writer = await EmbeddedEngine.start(directory);
     const client = writer.client();
     for (let round = 0; round < 50; round++) {
       await Promise.all(Array.from({ length: 1_000 }, (_, at) => client.put(`key/${at}`, "value")));
     }
     await writer.close();
-    await using processes = new SharedProcesses(directory);
+    await using processes = new SharedProcesses(directory, { cacheBytes: 2 ** 20 });
     const running = [1, 2, 3].map(() => processes.start("count"));
     const untilMoreAreAdded = (): Promise<void> => {
       const before = processes.added;
