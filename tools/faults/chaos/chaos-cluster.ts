@@ -24,6 +24,8 @@ export interface ChaosClusterOptions extends NodeBuild {
   readonly electionTimeoutMs: number;
   /** Extra `d-engine start` options for every node. */
   readonly nodeArgs?: readonly string[];
+  /** Extra options for one node. */
+  readonly argsOf?: (node: Host) => readonly string[];
   /** Called with each log message. */
   readonly onLog?: (message: string, node: Host) => void;
   /** Called with each JSON event that a node prints. */
@@ -247,6 +249,7 @@ export class ChaosCluster {
       ...(this.#entries.get(node) ?? []),
       ...["--election-timeout-ms", String(electionTimeoutMs)],
       ...["--heartbeat-interval-ms", String(heartbeatMs), ...(this.#options.nodeArgs ?? [])],
+      ...(this.#options.argsOf?.(node) ?? []),
     ];
   }
 

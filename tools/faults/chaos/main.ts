@@ -80,8 +80,17 @@ function positive(name: string, text: string): number {
 }
 
 function print(report: ChaosReport): void {
-  const { violations, faults, operations, membership, snapshots, coordination, etcd, ...figures } =
-    report;
+  const {
+    violations,
+    faults,
+    operations,
+    membership,
+    snapshots,
+    pages,
+    coordination,
+    etcd,
+    ...figures
+  } = report;
   const lines = (title: string, counts: Readonly<Record<string, unknown>>): void => {
     console.log(title);
     for (const [name, value] of Object.entries(counts))
@@ -91,6 +100,7 @@ function print(report: ChaosReport): void {
   lines("faults that took effect", faults);
   if (membership !== undefined) lines("members", membership);
   lines("snapshots", snapshots);
+  lines("page files", { ...pages });
   if (coordination !== undefined) lines("locks, leases, watches", { ...coordination });
   if (etcd !== undefined) lines("etcd clients", { ...etcd });
   lines("operations", operations);

@@ -16,11 +16,13 @@ import {
 } from "./faults/fault-deck.js";
 import type { HistoryRecorder } from "./history-recorder.js";
 import type { MembershipCounts } from "./membership/membership-counts.js";
-import { MembershipRun } from "./membership/membership-run.js";
+import { type Demand, MembershipRun } from "./membership/membership-run.js";
 import { smallLogArgs } from "./membership/node-settings.js";
 import { type SnapshotCounts, SnapshotTally } from "./membership/snapshot-tally.js";
 import type { Network } from "./network/network.js";
 import { openNetwork } from "./network/open-network.js";
+import { smallCacheArgs } from "./page-files.js";
+import { type PageCounts, PageTally } from "./page-tally.js";
 import { Turns } from "./turns.js";
 
 export interface ChaosOptions {
@@ -67,6 +69,8 @@ export interface ChaosReport {
   /** Membership change counts, if enabled. */
   readonly membership: Readonly<MembershipCounts> | undefined;
   readonly snapshots: Readonly<SnapshotCounts>;
+  /** The work on page files. Nodes in network namespaces report none. */
+  readonly pages: Readonly<PageCounts>;
   /** Lock, lease and watch counts, if enabled. */
   readonly coordination: CoordinationCounts | undefined;
   /** etcd client counts, if enabled. */
@@ -85,6 +89,8 @@ const calmMs = 3_000;
 const overtimeMsMax = 90_000;
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
+/** These hold with membership changes, whose logs are short. */
+const pagesPerMinuteMin = { checkpoints: 5, reads: 50, cleanings: 1 } as const;
 
 /**
  * Runs a cluster of real processes under load, injects faults in an order drawn from the seed, and
@@ -107,6 +113,7 @@ class ChaosRun {
   readonly #hits: Record<FaultName, number>;
   readonly #turns = new Turns();
   readonly #snapshots = new SnapshotTally();
+  readonly #pages = new PageTally();
   #membership: MembershipRun | undefined;
   #coordination: CoordinationRun | undefined;
   #etcd: EtcdRun | undefined;
@@ -125,22 +132,25 @@ class ChaosRun {
   }
 
   async run(): Promise<ChaosReport> {
-    const { root, folder, nodes, nodesMax, membership, electionTimeoutMs, etcd } = this.#options;
+    const { root, folder, nodes, nodesMax, membership, electionTimeoutMs } = this.#options;
     const network = await openNetwork(
       this.#options.network,
       membership ? nodesMax : nodes,
       this.#random.split("network"),
     );
+    if (network.kind === "proxy") await this.#pages.listen(membership ? nodesMax : nodes);
     const cluster = new ChaosCluster({
       root,
       folder,
       nodeCount: nodes,
       network,
       electionTimeoutMs,
-      nodeArgs: [...(membership ? smallLogArgs : []), ...(etcd ? ["--etcd", "true"] : [])],
+      nodeArgs: this.#nodeArgs,
+      argsOf: (node) => this.#pages.argsOf(node),
       onLog: (message) => this.#snapshots.onLog(message),
       onUnexpectedEnd: (problem) => this.#violations.push(problem),
     });
+    using _sampling = this.#pages.follow(cluster);
     await using load = new JudgedLoad({
       cluster,
       network,
@@ -165,6 +175,15 @@ class ChaosRun {
       await network.close();
     }
     return this.#report(cluster, history);
+  }
+
+  get #nodeArgs(): string[] {
+    const { membership, etcd } = this.#options;
+    return [
+      ...smallCacheArgs,
+      ...(membership ? smallLogArgs : []),
+      ...(etcd ? ["--etcd", "true"] : []),
+    ];
   }
 
   /** Runs clients throughout, with faults at first and a quiet period at the end. */
@@ -237,13 +256,25 @@ class ChaosRun {
    * Injects faults for the requested time, then for up to `overtimeMsMax` to meet coverage targets.
    */
   async #faults(cluster: ChaosCluster, network: Network, history: HistoryRecorder): Promise<void> {
-    const { minutes, electionTimeoutMs } = this.#options;
+    const { minutes, membership, electionTimeoutMs } = this.#options;
     const random = this.#random.split("faults");
     const deck = new FaultDeck(this.#classes(network), random.split("deck"));
+    const onKillInCheckpoint = membership
+      ? () => void this.#pages.counts.killsInCheckpoint++
+      : undefined;
     const inject = async (name: FaultName): Promise<void> => {
       const note = (text: string) => this.#note(`${name}: ${text}`);
       const own = random.split(name);
-      if (await FAULTS[name]({ cluster, network, random: own, electionTimeoutMs, note })) {
+      if (
+        await FAULTS[name]({
+          cluster,
+          network,
+          random: own,
+          electionTimeoutMs,
+          note,
+          onKillInCheckpoint,
+        })
+      ) {
         this.#hits[name] += 1;
       }
     };
@@ -258,7 +289,7 @@ class ChaosRun {
         if (nowMs >= lastMs || this.#shortfalls(network, history).length === 0) return;
       }
       const missed =
-        lastMs === undefined ? undefined : deck.names.find((name) => this.#hits[name] === 0);
+        lastMs === undefined ? undefined : deck.names.find((name) => this.#isMissed(name));
       const overlaps = missed === undefined && random.chance(overlapShare);
       const drawn = overlaps ? [deck.draw(), deck.draw()] : [missed ?? deck.draw()];
       await this.#turns.alone(async () => {
@@ -267,6 +298,22 @@ class ChaosRun {
       });
       await pause(random.uniform(0, 2.5 * electionTimeoutMs));
     }
+  }
+
+  #isMissed(name: FaultName): boolean {
+    const isAimed = name === "kill one" && this.#options.membership;
+    return this.#hits[name] === 0 || (isAimed && this.#pages.counts.killsInCheckpoint === 0);
+  }
+
+  #demandPages(demand: Demand, network: Network, seconds: number): void {
+    const { counts } = this.#pages;
+    if (this.#classes(network).includes("kill one"))
+      demand("kills during a checkpoint", counts.killsInCheckpoint, 1);
+    if (network.kind !== "proxy") return;
+    const least = (perMinute: number): number => Math.floor((perMinute * seconds) / 60);
+    demand("checkpoints", counts.checkpoints, least(pagesPerMinuteMin.checkpoints));
+    demand("page reads", counts.reads, least(pagesPerMinuteMin.reads));
+    demand("cleanings", counts.cleanings, least(pagesPerMinuteMin.cleanings));
   }
 
   async #verify(network: Network, load: JudgedLoad): Promise<void> {
@@ -288,6 +335,7 @@ class ChaosRun {
     const writes = history.count(({ op, status }) => op === "put" && status === "ok");
     demand("successful operations", answered, Math.floor(seconds * answeredPerSecondMin));
     this.#membership?.demand(demand, this.#snapshots.counts, seconds);
+    if (this.#options.membership) this.#demandPages(demand, network, seconds);
     this.#coordination?.demand(demand, seconds);
     this.#etcd?.demand(demand, seconds);
     demand("acknowledged puts", writes, Math.floor(seconds * writesPerSecondMin));
@@ -327,6 +375,7 @@ class ChaosRun {
       faults: this.#hits,
       membership: this.#membership?.counts,
       snapshots: this.#snapshots.counts,
+      pages: this.#pages.counts,
       coordination: this.#coordination?.counts,
       etcd: this.#etcd?.counts,
       operations: Object.fromEntries([...history.counts].sort()),

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Host } from "../network/host.js";
+import { nextPageFile } from "../page-files.js";
 import {
   awaitLeader,
   drawTimeouts,
@@ -12,10 +13,15 @@ import {
 /** The probability that a node is killed again during startup. */
 const killInStartShare = 0.25;
 const killInStartMsMax = 800;
+const checkpointWaitMs = 5_000;
 
 /** `kill -9` of one node. */
-export const killOne: Fault = (context) => {
-  return killAndRestart(context, [context.random.pick(killableNodes(context))]);
+export const killOne: Fault = async (context) => {
+  const { cluster, random, onKillInCheckpoint } = context;
+  const node = random.pick(killableNodes(context));
+  if (onKillInCheckpoint && (await nextPageFile(cluster.dataDir(node), checkpointWaitMs)))
+    onKillInCheckpoint();
+  return await killAndRestart(context, [node]);
 };
 
 /** `kill -9` of the leader. */

@@ -11,6 +11,8 @@ export interface FaultContext {
   readonly electionTimeoutMs: number;
   /** Nodes whose processes must not be stopped. Defaults to none. */
   readonly spared?: ReadonlySet<Host>;
+  /** If set, `killOne` waits for a checkpoint to begin, and calls this if one did. */
+  readonly onKillInCheckpoint?: (() => void) | undefined;
   /** Logs what the fault is doing. */
   readonly note: (text: string) => void;
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { connectAdmin } from "d-engine/client";
 import { runBallast } from "./ballast.js";
+import { runCompactions } from "./compactions.js";
 import { MemberDriver, type MemberDriverOptions } from "./member-driver.js";
 import { changesOf, type MembershipCounts } from "./membership-counts.js";
 import type { SnapshotCounts } from "./snapshot-tally.js";
@@ -13,10 +14,10 @@ export type Demand = (what: string, have: number, need: number) => void;
  * 2.5 minutes is required. The short CI run therefore requires none; in CI, the simulator and
  * membership tests cover installs.
  */
-const leastPerMinute = { changes: 3, made: 5, purges: 5, installed: 0.4 } as const;
+const leastPerMinute = { changes: 3, purges: 5, installed: 0.4 } as const;
 const askTimeoutMs = 10_000;
 
-/** Runs membership changes and log-growing writes for the length of a run. */
+/** Runs membership changes, log-growing writes and compactions for the length of a run. */
 export class MembershipRun {
   readonly #options: MemberDriverOptions;
   readonly #driver: MemberDriver;
@@ -26,7 +27,7 @@ export class MembershipRun {
   constructor(options: MemberDriverOptions) {
     this.#options = options;
     this.#driver = new MemberDriver(options);
-    const { network, nodesMax } = options;
+    const { cluster, network, nodesMax } = options;
     const hosts = Array.from({ length: nodesMax }, (_, at) => at + 1);
     const ballast = runBallast(
       hosts.map((host) => network.addressOf(host)),
@@ -37,7 +38,8 @@ export class MembershipRun {
         `membership change failed: ${error instanceof Error ? error.message : String(error)}`,
       );
     });
-    this.#running = Promise.all([ballast, changes]);
+    const endpoints = () => cluster.nodes.map((node) => network.addressOf(node));
+    this.#running = Promise.all([ballast, changes, runCompactions(endpoints, this.#stop.signal)]);
   }
 
   get counts(): Readonly<MembershipCounts> {
@@ -74,7 +76,8 @@ export class MembershipRun {
     const { counts } = this;
     const least = (perMinute: number): number => Math.floor((perMinute * seconds) / 60);
     demand("membership changes", changesOf(counts), least(leastPerMinute.changes));
-    demand("snapshots taken", snapshots.made, least(leastPerMinute.made));
+    // A snapshot is taken only for a transfer, and may serve several.
+    demand("snapshots taken", snapshots.made, Math.min(1, least(leastPerMinute.installed)));
     demand("log purges", snapshots.purges, least(leastPerMinute.purges));
     demand("snapshots installed", snapshots.installed, least(leastPerMinute.installed));
     demand("removed nodes that exited on their own", counts.stoppedByThemselves, 1);

@@ -1,5 +1,5 @@
 /**
- * Keeps logs so short that nodes snapshot and purge every few seconds, and a node that was briefly
+ * Keeps logs so short that nodes take a checkpoint and purge every few seconds, and a node that was briefly
  * down needs a snapshot. Transfers are throttled so that faults can hit them.
  */
 export const smallLogArgs: readonly string[] = Object.entries({
