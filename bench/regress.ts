@@ -6,7 +6,7 @@ import { type Change, compareResults } from "./judge/regress.js";
 import { printTable } from "./report/print.js";
 import { changeTable } from "./report/verdict-table.js";
 import { run } from "./run.js";
-import type { ScenarioName } from "./scenarios/index.js";
+import { SCENARIOS, type ScenarioName } from "./scenarios/index.js";
 import { parseRun, RUN_OPTIONS } from "./settings.js";
 
 const releases = "bench/results";
@@ -45,7 +45,7 @@ export async function regress(root: string, args: readonly string[]): Promise<nu
   return report(path, changes);
 }
 
-/** Runs the named scenarios, or by default those in the release's results. */
+/** Runs the named scenarios, or by default those in the release's results that still exist. */
 async function measureNow(
   before: BenchResult,
   args: readonly string[],
@@ -54,7 +54,7 @@ async function measureNow(
   const settings = parseRun(args);
   const scenarios = areNamed
     ? settings.scenarios
-    : (Object.keys(before.scenarios) as ScenarioName[]);
+    : (Object.keys(SCENARIOS) as ScenarioName[]).filter((name) => name in before.scenarios);
   return await run({ ...settings, scenarios }, () => undefined);
 }
 

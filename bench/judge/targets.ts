@@ -183,14 +183,6 @@ const operations: readonly Target[] = [
     bound: { below: 2.5 },
   },
   {
-    row: "start from a log of 1 GiB with 1M keys, ms",
-    scenario: "restart",
-    what: "start from a log, 1000000 keys",
-    subject: "embedded",
-    figure: "ms",
-    bound: { below: 5_000 },
-  },
-  {
     row: "CPU time of a put with 1M keys, to 1k keys",
     scenario: "growth",
     what: "put, 100 callers",

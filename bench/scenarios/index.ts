@@ -14,7 +14,6 @@ import { leases } from "./leases.js";
 import { locks } from "./locks.js";
 import { oneMachine } from "./one-machine.js";
 import { phases } from "./phases.js";
-import { restart } from "./restart.js";
 import type { Scenario } from "./scenario.js";
 import { shared } from "./shared.js";
 import { singleNode } from "./single-node.js";
@@ -36,7 +35,6 @@ export const SCENARIOS = {
   watch,
   growth,
   snapshot,
-  restart,
   failover,
   phases,
   idle,

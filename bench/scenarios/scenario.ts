@@ -40,7 +40,7 @@ export interface Scale {
   /** The number of watchers on a single key. */
   readonly eventWatchers: number;
   readonly growthKeys: readonly number[];
-  /** The key count for the restart and snapshot scenarios. */
+  /** The key count for the snapshot scenario. */
   readonly manyKeys: number;
   readonly kills: number;
   readonly leases: number;

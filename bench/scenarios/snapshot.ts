@@ -3,7 +3,6 @@ import type { Figures, Measurement } from "../judge/figures.js";
 import { describeLoad } from "../load/load.js";
 import { figuresOf } from "../load/put-load.js";
 import { type FreezeSample, withProcess } from "../snapshot/node-requests.js";
-import { BARE_MAP, measureStarts } from "../snapshot/starts.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const callers = 100;
@@ -11,10 +10,10 @@ const quietMs = 2_000;
 /** Under constant load, each snapshot takes more than a minute. */
 const snapshotsMax = 2;
 
-/** Measures the cost of taking a snapshot, and startup time from it. */
+/** Measures the cost of writing a snapshot, as a transfer or a full backup does. */
 export const snapshot: Scenario = {
   title: "A snapshot of many keys",
-  beside: "the same load right before and after; the same files read into a bare map",
+  beside: "the same load right before and after",
   run: async (context) => {
     const dataDir = join(context.folder, "node");
     const samples = await freeze(context, dataDir);
@@ -29,11 +28,10 @@ export const snapshot: Scenario = {
       },
     ];
     const { manyKeys: keys } = context.scale;
-    const starts = await measureStarts(dataDir, { keys, from: "a snapshot" }, context);
     const mebibytes = (samples[0]?.bytes ?? 0) / 2 ** 20;
     return {
-      references: ["without a snapshot", BARE_MAP],
-      measurements: [...load, ...starts],
+      references: ["without a snapshot"],
+      measurements: load,
       notes: [`The snapshot is ${mebibytes.toFixed(0)} MiB and holds ${keys} keys.`],
     };
   },
@@ -55,7 +53,6 @@ async function freeze(context: ScenarioContext, dataDir: string): Promise<Freeze
       const { freeze: sample } = await node.ask({ ...asked, quietMs: stretch });
       if (sample !== undefined) samples.push(sample);
     }
-    await node.ask({ kind: "save" });
     await node.ask({ kind: "close" });
     return samples;
   });

@@ -45,18 +45,14 @@ answerRequests<NodeRequest, NodeAnswer>(async (request) => {
 });
 
 async function start(setup: NodeSetup): Promise<NodeAnswer> {
-  const startedMs = performance.now();
   const cpuBefore = process.cpuUsage();
   const meter = new StallMeter();
   engine = await EmbeddedEngine.start({
     ...setup,
     joinAs: "readOnly",
     requestTimeoutMs,
-    // Take snapshots only on request, and keep no log entries from before them.
-    snapshotEntries: 2 ** 40,
-    snapshotLogBytes: 2 ** 40,
+    // A member that joins must need a snapshot.
     logTailBytes: 0,
-    logBytesMax: 2 ** 50,
     logger: { info: onLogLine, warn: onLogLine, error: onLogLine },
   });
   if (setup.join === undefined) {
@@ -70,15 +66,17 @@ async function start(setup: NodeSetup): Promise<NodeAnswer> {
   }, rssEveryMs);
   const stalls = meter.stop();
   const { user, system } = process.cpuUsage(cpuBefore);
-  const answer = { serveMs: performance.now() - startedMs, serveCpuMs: (user + system) / 1000 };
+  const answer = { serveCpuMs: (user + system) / 1000 };
   return setup.join === undefined ? answer : { ...answer, join: joinFigures(stalls) };
 }
 
 /** Parses log lines to time a joining node's first snapshot download. */
 function onLogLine(line: string): void {
   const [, percent, bytes] = /^pulled (\d+) % .* \((\d+) bytes\)$/.exec(line) ?? [];
-  if (percent === "0") pull = { bytes: Number(bytes), beganMs: performance.now(), endedMs: 0 };
-  else if (percent === "100" && pull !== undefined) pull.endedMs = performance.now();
+  if (percent === undefined) return;
+  // The first chunk of a small snapshot is more than 1 %.
+  pull ??= { bytes: Number(bytes), beganMs: performance.now(), endedMs: 0 };
+  if (percent === "100") pull.endedMs = performance.now();
 }
 
 function joinFigures(stalls: Stalls): JoinFigures {

@@ -57,9 +57,7 @@ export interface JoinFigures extends Stalls {
 }
 
 export interface NodeAnswer {
-  /** For `start`: the time until the first linearizable read succeeded. */
-  readonly serveMs?: number;
-  /** CPU time of all threads during `serveMs`. */
+  /** For `start`: the CPU time of all threads until the node served reads. */
   readonly serveCpuMs?: number;
   readonly freeze?: FreezeSample;
   readonly bytes?: number;
@@ -72,8 +70,7 @@ export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;
 
 export function nodeProcess(name: string): NodeProcess {
   const program = fileURLToPath(new URL("./node-process.js", import.meta.url));
-  // Values are off-heap, but the heap must hold a million records and their tree.
-  return new AskedProcess(name, program, ["--max-old-space-size=8192"]);
+  return new AskedProcess(name, program);
 }
 
 /** Runs `use` with a fresh node process, and always kills it afterwards. */
