@@ -13,7 +13,7 @@ const settleMs = 1_500;
 const drainMs = 60_000;
 
 /** Calls `add` with new numbers until the disk stays full, and returns those that were accepted. */
-async function fillUp(add: (at: number) => Promise<unknown>): Promise<number[]> {
+export async function fillUp(add: (at: number) => Promise<unknown>): Promise<number[]> {
   const added: number[] = [];
   let next = 0;
   const addOne = async (): Promise<boolean> => {

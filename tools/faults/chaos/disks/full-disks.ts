@@ -1,6 +1,7 @@
 import { connectAdmin, isEngineError } from "d-engine/client";
 import { queue } from "d-engine/jobs";
 import { DiskBed, until } from "./disk-bed.js";
+import { fillUp } from "./drained-disks.js";
 import { type DiskScenario, demand, works } from "./scenario.js";
 
 type Client = Awaited<ReturnType<DiskBed["connect"]>>;
@@ -76,10 +77,10 @@ async function storeFillsDisk(): Promise<string> {
   const puts = Array.from({ length: 200 }, (_, at) => works(() => client.put(`k${at}`, value)));
   const written = (await Promise.all(puts)).filter(Boolean).length;
   demand(written > 0 && written < 200, () => `${written} of 200 large puts were accepted`);
-  // The burst may be stopped early, by space that its pending writes did not take in the end.
+  // The burst may be stopped early, by space that its pending writes did not take in the end, or
+  // that the node then gives back.
+  await fillUp((at) => client.put(`more${at}`, value));
   await using admin = await connectAdmin([bed.address(1)]);
-  await admin.space({ totalsOnly: true }); // measures the disk again
-  for (let at = 0; await works(() => client.put(`more${at}`, value)); at++);
   const { usage } = await admin.space({ totalsOnly: true });
   const isAtReserve = usage.level === "full" && (usage.diskFreeBytes ?? 0) > 8 * 2 ** 20;
   demand(isAtReserve && usage.limitedBy === "disk", () => JSON.stringify(usage));

@@ -29,10 +29,10 @@ async function newerFormat(): Promise<string> {
   await bed.cluster.closeGracefully(1);
   const identity = join(bed.cluster.dataDir(1), "identity.json");
   const [, ...rest] = readFileSync(identity, "utf8").split("\n");
-  const newer = rest.join("\n").replace('"format": 1', '"format": 2');
+  const newer = rest.join("\n").replace('"format": 2', '"format": 3');
   const checksum = crc32(newer).toString(16).padStart(8, "0");
   writeFileSync(identity, `{"crc32":"${checksum}",\n${newer}`);
-  await refused(bed.cluster.dataDir(1), 6, /^d-engine: .*format 2.*unharmed/);
+  await refused(bed.cluster.dataDir(1), 6, /^d-engine: .*format 3.*unharmed/);
   return "refused in one line";
 }
 
