@@ -255,6 +255,7 @@ function syncQuota(
   driver.ticks.subscribe(() => disk.isFull || handover.reset());
   disk.user = {
     pendingBytes: () => spaceForWrites(driver.metrics().pendingProposalBytes, segmentBytes),
+    storedBytes: () => store.paged.counts.liveBytes,
     mustRefuse: () => handover.mustRefuse(),
   };
 }

@@ -147,6 +147,15 @@ describe("the deletion of a range", () => {
 });
 
 describe("DiskReserve", () => {
+  it("keeps a fifth of a large store's size free", () => {
+    const { disk, setFree } = storeOn(100 * GIB);
+    disk.user = { pendingBytes: () => 0, mustRefuse: () => true, storedBytes: () => 10 * GIB };
+    setFree(2 * GIB);
+    expect(disk.isFull).toBe(false);
+    setFree(2 * GIB - 1);
+    expect(disk.isFull).toBe(true);
+  });
+
   it("is nearly full below twice the reserve, and full below the reserve, without flapping", () => {
     const { machine, setFree } = storeOn(GIB);
     const levelAt = (mib: number) => {

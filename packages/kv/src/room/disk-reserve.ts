@@ -8,6 +8,8 @@ export interface DiskReading {
 export interface DiskUser {
   /** The space that admitted writes may still take on the disk. */
   pendingBytes(): number;
+  /** The bytes of the page files that are in use. @defaultValue 0 */
+  storedBytes?(): number;
   /** Called when a write finds the disk full. False if another node decides about the write. */
   mustRefuse(): boolean;
 }
@@ -15,7 +17,12 @@ export interface DiskUser {
 const MIB = 2 ** 20;
 
 /** Two checkpoints, the cleaning of one file, and a log segment. */
-const reserveBytesMax = 160 * MIB;
+const reserveBytesMin = 160 * MIB;
+/**
+ * The reserve of a large store, as a part of its size. Scattered deletes spread their garbage over
+ * all files, and it must fit until those are sparse enough to be cleaned.
+ */
+const storedShare = 1 / 5;
 /** The largest part of a small disk that is reserved. */
 const reserveShareMax = 1 / 4;
 /** A full disk accepts all writes again once this multiple of the reserve is free. */
@@ -39,6 +46,7 @@ export class DiskReserve {
   user: DiskUser | undefined;
   readonly #read: () => DiskReading | undefined;
   #reading: DiskReading | undefined;
+  #storedBytes = 0;
   #isFull = false;
   /** The bytes that may be admitted before the next measurement. */
   #allowance = 0;
@@ -55,7 +63,8 @@ export class DiskReserve {
   }
 
   get reserveBytes(): number {
-    return Math.min(reserveBytesMax, Math.floor(this.sizeBytes * reserveShareMax));
+    const wantedBytes = Math.max(reserveBytesMin, this.#storedBytes * storedShare);
+    return Math.floor(Math.min(wantedBytes, this.sizeBytes * reserveShareMax));
   }
 
   get sizeBytes(): number {
@@ -93,6 +102,7 @@ export class DiskReserve {
   update(reading: DiskReading | undefined): void {
     const freeBytes = Math.max(0, (reading?.freeBytes ?? 0) - (this.user?.pendingBytes() ?? 0));
     this.#reading = reading && { freeBytes, sizeBytes: reading.sizeBytes };
+    this.#storedBytes = this.user?.storedBytes?.() ?? 0;
     const { reserveBytes } = this;
     const neededBytes = this.#isFull ? reserveBytes * resumeFactor : reserveBytes;
     this.#isFull = reading !== undefined && freeBytes < neededBytes;
