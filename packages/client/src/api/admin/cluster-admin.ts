@@ -293,8 +293,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    */
   space(options?: SpaceOptions): Promise<SpaceReport>;
   /**
-   * Discards the history, and returns a node's unused disk space to the file system. The node writes
-   * a snapshot, and removes older snapshots, the log before it, and spare files. Reads and writes
+   * Discards the history, and returns a node's unused disk space to the file system. The node
+   * rewrites sparse page files, and removes snapshots, the old log and spare files. Reads and writes
    * continue, but a watch that is behind ends with `COMPACTED`. A remote client frees the space of
    * the first endpoint, so call each member of a cluster. The default timeout is ten minutes.
    *
@@ -303,7 +303,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * without `revision` keeps the history and still removes files; call it again afterwards.
    *
    * @throws EngineError `PERMISSION_DENIED` without the `root` role; `INVALID_REQUEST` for a future
-   *   revision; `DISK_FULL` if the snapshot does not fit; `OUTCOME_UNKNOWN` after the timeout, when
+   *   revision; `DISK_FULL` if a checkpoint does not fit; `OUTCOME_UNKNOWN` after the timeout, when
    *   the work continues; `UNIMPLEMENTED` if the node is older than 0.4.0
    * @example
    * const { bytesBefore, bytesAfter } = await engine.admin.compact();
