@@ -144,10 +144,11 @@ export class EventGroup {
       const to = this.#to;
       const isPart = this.#from !== undefined && to !== undefined;
       const all = isPart ? of.between(this.#from as string, to) : of.events;
-      if (!isPart && form === WITH_PREVIOUS) {
+      // A large revision needs slices even without a filter, to read its values.
+      if (!isPart && form === WITH_PREVIOUS && !of.isLarge) {
+        for (const event of all) loadValues(event);
         this.bytes = of.bytes;
         this.made = all;
-        for (const event of all) loadValues(event);
         return true;
       }
       this.#filtering = { all, found: [], next: 0 };
