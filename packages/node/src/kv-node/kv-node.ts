@@ -133,6 +133,7 @@ export class KvNode implements LocalNode {
       options: watchBounds,
       keyBytesMax: store.limits.keyBytesMax,
       failure: () => driver.failure && notServing(driver.failure),
+      holdFiles: () => store.paged.forest.space.pin.hold(),
     });
     this.waiting = this.#startWaiting();
     store.onAuthChanged = () => {

@@ -80,6 +80,10 @@ export class HubWatch implements LocalWatch {
     return this.#buffer.isHalfFull;
   }
 
+  get isFiltering(): boolean {
+    return this.#buffer.isFiltering;
+  }
+
   get oldestUnread(): number | undefined {
     return this.#buffer.oldestRevision;
   }

@@ -50,6 +50,36 @@ describe("A revision with many events", () => {
     expect(hub.metrics().watchUnreadBytes).toBe(0);
   });
 
+  it("holds the store's files until it is read, but only for seconds if its reader stalls", async () => {
+    const { clock, log, hub } = startHub();
+    const watch = hub.watch(prefixed("k"));
+    changeMany(log, "1");
+    await clock.turn();
+    expect(log.fileHolds).toBe(1);
+    eventsOf(watch);
+    expect([log.fileHolds, clock.pending]).toEqual([0, 0]);
+    changeMany(log, "2");
+    await clock.advance(5_000);
+    expect(log.fileHolds).toBe(0);
+    changeMany(log, "3");
+    hub.close(new Error("closed"));
+    expect(log.fileHolds).toBe(0);
+  });
+
+  it("holds the store's files for as long as filtering takes", async () => {
+    const { clock, log, hub } = startHub();
+    hub.watch(prefixed("k"));
+    changeMany(log, "1");
+    // The first of several slices runs, and then the timer, which is overdue.
+    clock.stall(6_000);
+    let holds: number | undefined;
+    clock.defer(() => {
+      holds = log.fileHolds;
+    });
+    await clock.advance(6_000);
+    expect([holds, log.fileHolds]).toEqual([1, 0]);
+  });
+
   it("is delivered despite compaction, a snapshot install and other watches closing", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const closed = hub.watch(prefixed("k"));

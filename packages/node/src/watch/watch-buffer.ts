@@ -54,6 +54,11 @@ export class WatchBuffer {
     return this.#oldest === undefined;
   }
 
+  /** Whether `settle` has work left. */
+  get isFiltering(): boolean {
+    return this.#uncounted > 0;
+  }
+
   get oldestRevision(): number | undefined {
     return this.#oldest?.group.of.revision;
   }

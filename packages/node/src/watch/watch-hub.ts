@@ -36,6 +36,8 @@ export interface WatchHubSetup {
   readonly unreadBytesMax?: number;
   /** Returns the error that has stopped the node, whose store may hold half a command. @internal */
   readonly failure?: () => Error | undefined;
+  /** Keeps the source's current files until the returned function is called. @internal */
+  readonly holdFiles?: () => () => void;
 }
 
 /** A hub's current counters and gauges. */
@@ -75,7 +77,7 @@ export class WatchHub implements WatchOwner {
   readonly #unreadBytesMax: number;
   readonly #catchUp: CatchUp;
   readonly #wakes: WakeQueue;
-  readonly unread = new UnreadEvents();
+  readonly unread: UnreadEvents;
   #revision: number;
   /** The permission check of each watch that has one. */
   readonly #checked = new Map<HubWatch, () => void>();
@@ -95,6 +97,8 @@ export class WatchHub implements WatchOwner {
     this.#revision = source.revision;
     this.#limits = bufferLimits(options.watchEventsMax, options.watchBytesMax);
     this.#unreadBytesMax = setup.unreadBytesMax ?? unreadBytesDefault;
+    const isFiltering = (): boolean => [...this.#watches].some((watch) => watch.isFiltering);
+    this.unread = new UnreadEvents({ clock, holdFiles: setup.holdFiles, isFiltering });
     this.#wakes = new WakeQueue(clock, options.watchSliceEvents, (watch) => this.#notify(watch));
     this.#catchUp = new CatchUp({
       source,
@@ -184,6 +188,7 @@ export class WatchHub implements WatchOwner {
     source.onCompacted = undefined;
     source.onReplaced = undefined;
     for (const watch of [...this.#watches]) this.#end(watch, error, "kept");
+    this.unread.close();
   }
 
   taken(watch: HubWatch): void {

@@ -1,3 +1,4 @@
+import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
 import { findMiscountedFile } from "../checkers/stored-pages.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
@@ -61,6 +62,12 @@ class Ledger {
 
 function compactHistory(script: Script, node: SimulatedNode): void {
   if (node.kv !== undefined) script.compact(node, node.kv.store.revision);
+}
+
+async function complete(script: Script, call: Promise<unknown>): Promise<void> {
+  const tracked = script.track(() => call.then(() => undefined));
+  await script.until("a call", () => hasEnded(tracked));
+  expect(tracked.status).toBe("ok");
 }
 
 function cutPowerAt(node: SimulatedNode, task: PageTask, operation: number): void {
@@ -170,6 +177,34 @@ describe("a node with page files", () => {
     release();
     snapshot.release();
     await script.until("the files to be deleted", () => countUnused() === 0);
+  });
+
+  it("replays a large revision whose values have moved since a stalled watch received it", async () => {
+    const script = await Script.startCalm({ voters: 1, pages: { inlineBytesMax: [16] } });
+    const node = await script.leader();
+    const kv = node.kv!;
+    // More than `watchSliceEvents`.
+    const puts = Array.from({ length: 2_001 }, (_, at) =>
+      script.put(node, `k${at}`, `${at} `.padEnd(20, "v")),
+    );
+    await script.until("the writes", () => puts.every(hasEnded));
+    await complete(script, kv.driver.releaseSpace());
+    const [oldFile] = node.disk.pages.paths;
+    const range = { key: bytesOf("k"), rangeEnd: bytesOf("l") };
+    const stalled = kv.watch(range);
+    const command = encodeKvWrite(new Slab(), { kind: "deleteRange", ...range });
+    await complete(script, kv.write(command));
+    const startRevision = kv.store.revision;
+    compactHistory(script, node);
+    await script.advance(100);
+    await complete(script, kv.driver.releaseSpace());
+    await script.until("the cleaning", () => !node.disk.pages.paths.includes(oldFile!));
+    const specs = [range, { key: bytesOf("k7") }];
+    const watches = specs.map((spec) => kv.watch({ ...spec, startRevision, prevKv: true }));
+    await script.advance(100);
+    expect([stalled, ...watches].map((watch) => watch.take())).toMatchObject(
+      [2_001, 2_001, 1].map((length) => ({ events: { length } })),
+    );
   });
 
   it.each([

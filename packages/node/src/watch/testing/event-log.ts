@@ -14,6 +14,7 @@ export class EventLog implements WatchSource {
   /** All events, including compacted ones. */
   readonly all: KvEvent[] = [];
   visited = 0;
+  fileHolds = 0;
   readonly #records = new Map<string, KvRecord>();
 
   change(...changes: readonly Change[]): readonly KvEvent[] {
@@ -33,6 +34,13 @@ export class EventLog implements WatchSource {
   compact(revision: number): void {
     this.oldestEventRevision = revision;
     this.onCompacted?.();
+  }
+
+  holdFiles(): () => void {
+    this.fileHolds += 1;
+    return () => {
+      this.fileHolds -= 1;
+    };
   }
 
   /**

@@ -21,6 +21,7 @@ export function startHub(options: Partial<WatchBounds> = {}, unreadBytesMax?: nu
     clock,
     options: { ...WATCH_DEFAULTS, ...options },
     keyBytesMax: 100,
+    holdFiles: () => log.holdFiles(),
     ...(unreadBytesMax === undefined ? {} : { unreadBytesMax }),
   });
   return { clock, log, hub };
