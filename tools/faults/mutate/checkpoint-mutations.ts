@@ -2,6 +2,7 @@ import type { Mutation } from "./mutation.js";
 
 const checkpoints = "packages/node/src/driver/checkpoints";
 const pages = "packages/storage/src/pages";
+const watch = "packages/node/src/watch";
 const tests = ["packages/simulator/src/scenarios/checkpoints.test.ts"];
 
 /** Bugs in writing checkpoints and deleting page files. */
@@ -65,9 +66,33 @@ export const checkpointMutations: readonly Mutation[] = [
   {
     name: "page-failure-escapes-watch",
     breaks: "a failed page read ends the watches instead of the process",
-    file: "packages/node/src/watch/watch-hub.ts",
+    file: `${watch}/watch-hub.ts`,
     find: "    if (!isUnreadableState(error)) throw error;\n",
     replace: "    throw error;\n",
+    tests,
+  },
+  {
+    name: "page-failure-escapes-wake-queue",
+    breaks: "a failed read of a large revision ends the watches instead of the process",
+    file: `${watch}/watch-hub.ts`,
+    find: "(watch) => this.#notify(watch)",
+    replace: "(watch) => watch.notify()",
+    tests: [`${watch}/unreadable-page.test.ts`],
+  },
+  {
+    name: "page-failure-escapes-expiry",
+    breaks: "a failed read of the deadlines stops the node instead of the process",
+    file: "packages/node/src/kv-node/expiry.ts",
+    find: "      if (!isUnreadableState(error)) throw error;\n",
+    replace: "      throw error;\n",
+    tests: ["packages/node/src/kv-node/expiry.test.ts"],
+  },
+  {
+    name: "large-revision-shared-without-files",
+    breaks: "a watch reuses a large revision only while its files are held",
+    file: `${watch}/unread-events.ts`,
+    find: "      else this.#unshare(revision);\n",
+    replace: "      else releaseFiles?.();\n",
     tests,
   },
 ];

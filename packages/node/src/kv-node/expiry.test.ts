@@ -1,5 +1,5 @@
 import { PageFailure } from "@d-engine/core/internal";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { putFor } from "../driver/testing/kv-commands.js";
 import { resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
@@ -15,7 +15,7 @@ async function startWithDeadline() {
   return running;
 }
 
-// The virtual clock rethrows what a timer throws, and vitest fails on an unhandled rejection.
+// The virtual clock rethrows what a timer throws.
 describe("A page of deadlines that cannot be read", () => {
   it("does not escape from a tick", async () => {
     const { clock, store } = await startWithDeadline();
@@ -37,7 +37,11 @@ describe("A page of deadlines that cannot be read", () => {
     const read = vi
       .spyOn(store, "expiredAt")
       .mockImplementation((...args) => (store.leaseCount === 0 ? failPage() : expiredAt(...args)));
+    const escaped = vi.fn();
+    process.on("unhandledRejection", escaped);
+    onTestFinished(() => void process.off("unhandledRejection", escaped));
     await clock.advanceUntil(() => store.leaseCount === 0);
+    expect(escaped).not.toHaveBeenCalled();
     expect(read.mock.results.at(-1)?.type).toBe("throw");
   });
 });
