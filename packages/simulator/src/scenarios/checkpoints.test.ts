@@ -199,7 +199,7 @@ describe("a node with page files", () => {
     await script.advance(100);
     await complete(script, kv.driver.releaseSpace());
     await script.until("the cleaning", () => !node.disk.pages.paths.includes(oldFile!));
-    const specs = [range, { key: bytesOf("k7") }];
+    const specs = [range, { key: bytesOf("k7"), rangeEnd: undefined }];
     const watches = specs.map((spec) => kv.watch({ ...spec, startRevision, prevKv: true }));
     await script.advance(100);
     expect([stalled, ...watches].map((watch) => watch.take())).toMatchObject(
@@ -215,7 +215,7 @@ describe("a node with page files", () => {
     const node = await script.leader();
     await script.fill(node, 40);
     await script.advance(100);
-    const watch = node.kv!.watch({ key: bytesOf("x0"), startRevision: 1 });
+    const watch = node.kv!.watch({ key: bytesOf("x0"), rangeEnd: undefined, startRevision: 1 });
     strike(node);
     const read = script.track(async () => JSON.stringify(await watch.next()));
     await script.until("the node to stop", () => node.process === undefined);
