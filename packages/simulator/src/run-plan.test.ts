@@ -35,6 +35,7 @@ describe("runPlan", () => {
   it("brings a node up to date when its snapshot is queued behind that of an unreachable peer", async () => {
     const result = await runPlan(drawPlan(100_083), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
+    expect(result.coverage.get("snapshot installed")).toBeGreaterThan(1);
   });
 
   it("lets a stalled leader commit entries held by members that have since left", async () => {
