@@ -10,6 +10,9 @@ import { Operator } from "./operator.js";
 import { ambushPageTask } from "./page-ambush.js";
 import type { BrokenNode, ClusterPlan, Fault, PartitionShape } from "./plan.js";
 
+/** Most bytes of the page files are garbage or cached, so a single flipped bit is rarely read. */
+const pageFlips = 12;
+
 /** A fault that affects a node's volume or address. */
 type MachineFault = Fault & { readonly kind: (typeof machineFaults)[number] };
 
@@ -210,7 +213,7 @@ export class FaultInjector {
       return;
     }
     if (fault.kind === "wipe") this.#wipe(node, fault.among);
-    else if (fault.file !== undefined) this.#damagePages(node, fault.file);
+    else if (fault.file !== undefined) this.#damagePages(node, fault.file, fault.downMs);
     else this.#damage(node);
     this.#startLater(node, fault.downMs);
   }
@@ -221,11 +224,11 @@ export class FaultInjector {
     else node.crash("process");
   }
 
-  /** Only a start reads the root, so the node is killed before its root is damaged. */
-  #damagePages(node: SimulatedNode, file: "pages" | "root"): void {
+  /** Kills the node first if it is to be down, or if the file is the root, which only a start reads. */
+  #damagePages(node: SimulatedNode, file: "pages" | "root", downMs: number): void {
     if (!this.#cluster.isFounded || !this.#canLose(node)) return;
-    if (file === "root") node.crash("process");
-    node.damagePages(file);
+    if (file === "root" || downMs > 0) node.crash("process");
+    for (let left = file === "root" ? 1 : pageFlips; left > 0; left--) node.damagePages(file);
   }
 
   /** Deletes the node's directory. With `minority`, only if a majority stays intact. */

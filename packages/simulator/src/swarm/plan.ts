@@ -129,8 +129,8 @@ export type Fault = { readonly atMs: number } & (
       readonly target: Target;
       readonly downMs: number;
       /**
-       * Flips it in a running node's page file, or in a stopped node's root, instead. The node must
-       * stop if it reads the bit.
+       * Flips several bits in the page files, or one in the root, instead. Without `downMs`, the
+       * pages of a running node are damaged. The node must stop if it reads a flipped bit.
        * @internal
        */
       readonly file?: "pages" | "root";
