@@ -56,6 +56,7 @@ class Run {
       const number = [draw(700), step, 700 - step, (step % 3) * 230 + (step >> 1)][pattern]!;
       if (draw(100) >= deletes) this.#write(this.#keyOf(number), false);
       else this.#write(existing[pattern === 0 ? draw(existing.length) : step] ?? "absent", true);
+      this.#read(this.#keyOf(draw(2) === 0 ? number : draw(700)));
       if (draw(calm) === 0) this.#paged.disturb(draw);
       if (draw(150) === 0) this.#takeView();
     }
@@ -97,6 +98,11 @@ class Run {
     if (isDelete) this.#model.delete(key);
     else this.#model.set(key, store.revision);
     if (existed || !isDelete) this.#events[store.revision] = { key, isDelete, previous };
+  }
+
+  #read(key: string): void {
+    const revision = this.#revisionOf(this.#paged.store.records.get(key));
+    if (revision !== this.#model.get(key)) expect.unreachable(`read revision ${revision}`);
   }
 
   #takeView(): void {

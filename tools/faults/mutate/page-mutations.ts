@@ -62,6 +62,22 @@ export const pageMutations: readonly Mutation[] = [
     tests,
   },
   {
+    name: "hint-to-replaced-leaf",
+    breaks: "a read never finds a key in a leaf that a write has replaced",
+    file: `${pages}/page-space.ts`,
+    find: "    page.hints?.forget(page);\n",
+    replace: "",
+    tests,
+  },
+  {
+    name: "hint-to-cut-off-leaf",
+    breaks: "a read never finds a key in a leaf whose branch was evicted",
+    file: `${pages}/page.ts`,
+    find: "    this.#forgetHints();\n    this.#unload();",
+    replace: "    this.hints?.forget(this);\n    this.#unload();",
+    tests,
+  },
+  {
     name: "merge-keeps-old-count",
     breaks: "a branch knows the number of keys below each child",
     file: `${pages}/tree.ts`,

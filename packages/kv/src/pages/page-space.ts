@@ -208,6 +208,7 @@ export class PageSpace {
 
   #account(page: Page): void {
     const flushing = this.#flushing;
+    page.hints?.forget(page);
     if (page.isStored) this.#released.addPage(page);
     else if (flushing !== undefined && page.epoch <= flushing.epoch) flushing.replaced.add(page);
     else this.#changedBytes -= chargeOf(page);

@@ -17,6 +17,7 @@ import {
   putVarint,
 } from "./bytes.js";
 import { Cell, cellBytes } from "./cell.js";
+import type { LeafHints } from "./leaf-hints.js";
 import { Cached, type Frame, type Frames } from "./page-cache.js";
 import type { SearchKey } from "./search-key.js";
 
@@ -63,6 +64,9 @@ export class Page extends Cached implements Address {
   unstored: Map<number, LargeValue> | undefined = undefined;
   /** The index of the cell that was inserted last, to detect inserts in key order. */
   inserted = -2;
+  /** The hints that refer to this leaf, and its slot there. */
+  hints: LeafHints | undefined = undefined;
+  hintSlot = 0;
 
   constructor(level: number, epoch: number) {
     super();
@@ -132,7 +136,14 @@ export class Page extends Cached implements Address {
 
   override drop(frames: Frames): void {
     if (this.frame !== undefined) frames.give(this.frame);
+    // The next search creates new objects for the pages below, and writes would replace only those.
+    this.#forgetHints();
     this.#unload();
+  }
+
+  #forgetHints(): void {
+    this.hints?.forget(this);
+    for (const child of this.children) if (child !== undefined) child.#forgetHints();
   }
 
   #unload(): void {
@@ -215,6 +226,15 @@ export class Page extends Cached implements Address {
     key.sharedBelow = sharedBelow;
     key.sharedAbove = sharedAbove;
     return low - skipped;
+  }
+
+  /** Whether the cell at `index` exists and has this key. */
+  hasKeyAt(index: number, { units, length }: SearchKey): boolean {
+    if (index >= this.count) return false;
+    const { bytes, keyFrom, keyTo } = cell.open(this.bytes, this.offsets[index]!);
+    if (keyTo - keyFrom !== length) return false;
+    for (let i = 0; i < length; i++) if (bytes[keyFrom + i] !== units[i]) return false;
+    return true;
   }
 
   /** Returns the offset of a cell, or `end` for the index after the last one. */

@@ -28,6 +28,15 @@ export class SearchKey {
     return this.units;
   }
 
+  /** Returns 32 well-mixed bits. */
+  hash(): number {
+    const { units, length } = this;
+    let hash = length;
+    for (let i = 0; i < length; i++) hash = Math.imul(hash ^ units[i]!, 0x0100_0193);
+    hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b_3c6d);
+    return hash ^ (hash >>> 12);
+  }
+
   /** Writes the key's bytes, and returns the offset after them. */
   writeTo(bytes: Uint8Array, at: number): number {
     const { units, length } = this;

@@ -2,6 +2,7 @@ import type { KeyRange } from "../prefix-range.js";
 import { Cell } from "./cell.js";
 import { Cursor, sizeBefore } from "./cursor.js";
 import type { FilePin } from "./file-pins.js";
+import type { LeafHints } from "./leaf-hints.js";
 import type { Page } from "./page.js";
 import type { Pager } from "./pager.js";
 import { SearchKey } from "./search-key.js";
@@ -12,6 +13,8 @@ export class TreeReader {
   /** The leaf of the cell that `find` returned last. */
   found: Page;
   protected top: Page;
+  /** Only the live tree has hints. */
+  protected hints: LeafHints | undefined = undefined;
   readonly #pin: FilePin | undefined;
 
   /** A frozen tree has the pin of its files. */
@@ -40,13 +43,28 @@ export class TreeReader {
   /** Opens the cell of a key. The next call, on any tree, reuses the returned object. */
   find(key: string): Cell | undefined {
     const { pager } = this;
+    let page = this.root;
     wanted.set(key);
-    let page = pager.load(this.root);
+    // A search of two levels is as fast as a hint.
+    const hints = page.level < 2 ? undefined : this.hints;
+    const hash = hints === undefined ? 0 : wanted.hash();
+    const hinted = hints?.find(wanted, hash);
+    if (hinted !== undefined) {
+      // Evicting a branch would cut off its leaves.
+      for (let used: Page | undefined = hinted; used; used = used.parent) used.isUsed = true;
+      return this.#open(hinted, hints!.index);
+    }
+    pager.load(page);
     while (page.level > 0) page = pager.load(page.child(page.search(wanted)));
     const at = page.search(wanted);
     if (!wanted.isExact) return undefined;
-    this.found = page;
-    return cell.open(page.bytes, page.offsets[at]!);
+    hints?.add(hash, page, at);
+    return this.#open(page, at);
+  }
+
+  #open(leaf: Page, index: number): Cell {
+    this.found = leaf;
+    return cell.open(leaf.bytes, leaf.offsets[index]!);
   }
 
   /** Returns the number of keys before `key`. */

@@ -2,6 +2,7 @@ import { invariant } from "@d-engine/core";
 import { NO_BYTES, putVarint } from "./bytes.js";
 import { Cell, cellBytes } from "./cell.js";
 import { Cursor } from "./cursor.js";
+import { LeafHints } from "./leaf-hints.js";
 import { type Page, POINTER_BYTES } from "./page.js";
 import type { PageSpace } from "./page-space.js";
 import { SearchKey } from "./search-key.js";
@@ -29,6 +30,7 @@ export class Tree extends TreeReader {
   constructor(space: PageSpace) {
     super(space.pager, space.newRoot());
     this.space = space;
+    this.hints = new LeafHints();
     this.cursor = new Cursor(space.pager);
     this.#pageBytes = space.pager.sizes.pageBytes;
   }
