@@ -63,6 +63,10 @@ export class PagedMachine {
     return this.machine.readSource as KvStore;
   }
 
+  get isWriting(): boolean {
+    return this.#writing !== undefined;
+  }
+
   get reads(): number {
     return this.machine.paged.counts.reads;
   }

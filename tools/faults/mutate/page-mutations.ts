@@ -49,8 +49,8 @@ export const pageMutations: readonly Mutation[] = [
     name: "page-replaced-in-flush-leaks",
     breaks: "a page that is replaced while it is written stops counting as alive",
     file: `${pages}/page-space.ts`,
-    find: "      this.#released.addPage(page);\n      page.drop",
-    replace: "      page.drop",
+    find: "      this.#released.addPage(page);\n      page.discard",
+    replace: "      page.discard",
     tests,
   },
   {
@@ -73,8 +73,8 @@ export const pageMutations: readonly Mutation[] = [
     name: "hint-to-cut-off-leaf",
     breaks: "a read never finds a key in a leaf whose branch was evicted",
     file: `${pages}/page.ts`,
-    find: "    this.#forgetHints();\n    this.#unload();",
-    replace: "    this.hints?.forget(this);\n    this.#unload();",
+    find: "    this.#forgetHints();\n    this.discard",
+    replace: "    this.hints?.forget(this);\n    this.discard",
     tests,
   },
   {

@@ -19,6 +19,8 @@ export abstract class Cached {
  */
 export class PageCache {
   readonly frames: Frames;
+  /** The states that use the cache, each with the memory of its changed pages. */
+  readonly users = new Set<{ readonly changedBytes: number }>();
   readonly #bytesMax: number;
   readonly #warm = new Queue();
   readonly #cold = new Queue();
@@ -49,7 +51,11 @@ export class PageCache {
 
   /** Evicts entries until `bytes` more fit, or none is left. */
   makeRoom(bytes: number): void {
-    while (this.bytes + bytes > this.#bytesMax) {
+    // Changed pages serve reads too, so they take over up to half of the cache.
+    let changedBytes = 0;
+    for (const user of this.users) changedBytes += user.changedBytes;
+    const lent = Math.min(changedBytes, this.#bytesMax) / 2;
+    while (this.bytes + bytes + lent > this.#bytesMax) {
       const takesCold = this.#cold.bytes * coldPart > this.#bytesMax || this.#warm.bytes === 0;
       const entry = (takesCold ? this.#cold : this.#warm).oldest;
       if (entry === undefined) return;
@@ -92,11 +98,16 @@ class Queue {
   }
 }
 
-/** The memory of one page: its bytes, and the offset of each cell. */
+/**
+ * The memory of one page: its bytes, and the offset of each cell. Both lie outside the heap, which V8
+ * lets grow to four times the size of its live objects.
+ */
 export interface Frame {
   readonly bytes: Uint8Array;
-  readonly offsets: number[];
+  offsets: Int32Array;
 }
+
+export const NO_OFFSETS = new Int32Array(0);
 
 /**
  * Reuses the memory of pages. Left to the garbage collector, it would take several times the size
@@ -138,7 +149,11 @@ export class Frames {
 }
 
 const fewFrames = 16;
+/** A new frame has offsets for this many cells. A page with more replaces them. */
+const cellsMax = 128;
 
 function newFrame(bytes: number): Frame {
-  return { bytes: new Uint8Array(bytes), offsets: [] };
+  const cells = Math.min(cellsMax, bytes >>> 5);
+  const buffer = new ArrayBuffer(4 * cells + bytes);
+  return { bytes: new Uint8Array(buffer, 4 * cells), offsets: new Int32Array(buffer, 0, cells) };
 }

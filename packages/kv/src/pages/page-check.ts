@@ -3,6 +3,7 @@ import type { PageSource } from "@d-engine/core/internal";
 import { ADDRESS_BYTES, type Address, endToProbe, LargeValue, readAddress } from "./address.js";
 import { Cell } from "./cell.js";
 import { Page, POINTER_BYTES } from "./page.js";
+import { NO_OFFSETS } from "./page-cache.js";
 import { pageDamage } from "./pager.js";
 import { SearchKey } from "./search-key.js";
 
@@ -59,7 +60,7 @@ export class PageCheck {
   #visit(page: Page, fences: Fences, key: SearchKey | undefined): void {
     const bytes = this.#read(page, page.level, fences, page.size);
     if (bytes === undefined) return;
-    page.use({ bytes, offsets: [] });
+    page.use({ bytes, offsets: NO_OFFSETS });
     if (!page.parse()) {
       const error = pageDamage(this.#source, page, "it is not a valid page");
       return this.#events.damaged({ address: page, error, ...fences, cells: page.size });

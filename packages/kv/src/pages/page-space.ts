@@ -2,6 +2,7 @@ import { invariant } from "@d-engine/core";
 import { LargeValue } from "./address.js";
 import { FilePin } from "./file-pins.js";
 import { Page } from "./page.js";
+import { NO_OFFSETS } from "./page-cache.js";
 import { Pager } from "./pager.js";
 
 /** The size of a page file, and how many of its bytes the stored state refers to. */
@@ -52,6 +53,7 @@ export class PageSpace {
 
   constructor(pager = new Pager()) {
     this.pager = pager;
+    pager.cache.users.add(this);
     this.pin = pager.pins.add([]);
     this.#recentPins = [this.pin];
   }
@@ -95,7 +97,7 @@ export class PageSpace {
   /** Returns an empty leaf with a tiny frame, because most stores never use most of their trees. */
   newRoot(): Page {
     const page = new Page(0, this.epoch);
-    page.use({ bytes: new Uint8Array(1), offsets: [] });
+    page.use({ bytes: new Uint8Array(1), offsets: NO_OFFSETS });
     this.#changedBytes += chargeOf(page);
     return page;
   }
@@ -117,6 +119,8 @@ export class PageSpace {
     // A view can read a stored page again, so the copy takes its frame.
     if (page.isStored) pager.cache.remove(page);
     copy.become(page, page.isStored ? undefined : pager.frames.take(page.end));
+    // The flush unlinks unloaded children only in the original, and a busy branch would keep them all.
+    if (this.#isBeingFlushed(page)) copy.unlinkUnloaded();
     this.#changedBytes += chargeOf(copy);
     return copy;
   }
@@ -127,7 +131,7 @@ export class PageSpace {
     if (page.hasLargeValues) pager.loadCold(page);
     this.#account(page);
     if (page.weight > 0) pager.cache.remove(page);
-    if (page.isStored || page.epoch === this.epoch) page.drop(pager.frames);
+    if (page.isStored || page.epoch === this.epoch) page.discard(pager.frames);
   }
 
   /** Returns a large value for these bytes, which must not change. */
@@ -153,6 +157,7 @@ export class PageSpace {
   close(): void {
     if (!this.#isClosed) this.pin.holders--;
     this.#isClosed = true;
+    this.pager.cache.users.delete(this);
   }
 
   beginFlush(): void {
@@ -174,7 +179,7 @@ export class PageSpace {
     this.#flushing = undefined;
     for (const page of replaced) {
       this.#released.addPage(page);
-      page.drop(this.pager.frames);
+      page.discard(this.pager.frames);
     }
     if (added.size > 0) this.files.set(file, { bytes, liveBytes: 0 });
     for (const [number, more] of added) this.#useOf(number).liveBytes += more;
@@ -207,11 +212,14 @@ export class PageSpace {
   }
 
   #account(page: Page): void {
-    const flushing = this.#flushing;
     page.hints?.forget(page);
     if (page.isStored) this.#released.addPage(page);
-    else if (flushing !== undefined && page.epoch <= flushing.epoch) flushing.replaced.add(page);
+    else if (this.#isBeingFlushed(page)) this.#flushing!.replaced.add(page);
     else this.#changedBytes -= chargeOf(page);
+  }
+
+  #isBeingFlushed(page: Page): boolean {
+    return this.#flushing !== undefined && !page.isStored && page.epoch <= this.#flushing.epoch;
   }
 
   #useOf(file: number): FileUse {

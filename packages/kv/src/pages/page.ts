@@ -18,7 +18,7 @@ import {
 } from "./bytes.js";
 import { Cell, cellBytes } from "./cell.js";
 import type { LeafHints } from "./leaf-hints.js";
-import { Cached, type Frame, type Frames } from "./page-cache.js";
+import { Cached, type Frame, type Frames, NO_OFFSETS } from "./page-cache.js";
 import type { SearchKey } from "./search-key.js";
 
 /**
@@ -50,7 +50,7 @@ export class Page extends Cached implements Address {
   /** `undefined` while the page is not loaded. */
   frame: Frame | undefined = undefined;
   bytes: Uint8Array = NO_BYTES;
-  offsets: number[] = noNumbers;
+  offsets: Int32Array = NO_OFFSETS;
   /** The number of cells, and the offset after the last one. */
   count = 0;
   end = 1;
@@ -94,7 +94,8 @@ export class Page extends Cached implements Address {
 
   /** The memory that the page takes while it is loaded. */
   get memoryBytes(): number {
-    return this.bytes.length + pageOverheadBytes + this.count * (this.level === 0 ? 12 : 32);
+    const lists = this.offsets.byteLength + (this.level === 0 ? 0 : 16 * this.count);
+    return this.bytes.length + pageOverheadBytes + lists;
   }
 
   use(frame: Frame): void {
@@ -130,14 +131,31 @@ export class Page extends Cached implements Address {
   #copyCells(source: Page, frame: Frame): void {
     copyBytes(source.bytes, 1, source.end, frame.bytes, 1);
     frame.bytes[0] = this.level;
-    for (let i = 0; i < source.count; i++) frame.offsets[i] = source.offsets[i]!;
+    const { offsets, count } = source;
+    if (frame.offsets.length < count) frame.offsets = new Int32Array(offsets.length);
+    for (let i = 0; i < count; i++) frame.offsets[i] = offsets[i]!;
     this.use(frame);
   }
 
+  /** Returns the offsets, with room for this many cells. */
+  #offsetsFor(count: number): Int32Array {
+    if (count <= this.offsets.length) return this.offsets;
+    const offsets = new Int32Array(Math.max(16, 2 * count));
+    offsets.set(this.offsets);
+    this.frame!.offsets = offsets;
+    this.offsets = offsets;
+    return offsets;
+  }
+
   override drop(frames: Frames): void {
-    if (this.frame !== undefined) frames.give(this.frame);
     // The next search creates new objects for the pages below, and writes would replace only those.
     this.#forgetHints();
+    this.discard(frames);
+  }
+
+  /** Unloads a page that the live tree no longer has. */
+  discard(frames: Frames): void {
+    if (this.frame !== undefined) frames.give(this.frame);
     this.#unload();
   }
 
@@ -153,19 +171,21 @@ export class Page extends Cached implements Address {
     this.parent = undefined;
     this.frame = undefined;
     this.bytes = NO_BYTES;
-    this.offsets = noNumbers;
+    this.offsets = NO_OFFSETS;
     this.sizes = noNumbers;
     this.children = noPages;
   }
 
   /** Finds the cells of a page that was read into its frame. Returns false if it is malformed. */
   parse(): boolean {
-    const { bytes, offsets, length, level } = this;
+    const { bytes, length, level } = this;
+    let { offsets } = this;
     if (length < 1 || bytes[0] !== level) return false;
     const sizes: number[] = level === 0 ? noNumbers : [];
     let [count, size, at] = [0, 0, 1];
     let hasLargeValues = false;
     while (at < length) {
+      if (count === offsets.length) offsets = this.#offsetsFor(count + 1);
       offsets[count++] = at;
       at = cell.open(bytes, at).end;
       if (!(at <= length)) return false;
@@ -258,6 +278,17 @@ export class Page extends Cached implements Address {
     return child;
   }
 
+  /** Replaces the children that have been unloaded with pointers. The page must be writable. */
+  unlinkUnloaded(): void {
+    const { children } = this;
+    for (let at = 0; at < children.length; at++) {
+      const child = children[at];
+      if (child === undefined || !child.isStored || child.frame !== undefined) continue;
+      child.putPointer(this.bytes, this.pointerAt(at));
+      children[at] = undefined;
+    }
+  }
+
   /** Returns the length of a child without loading it. */
   childBytes(index: number): number {
     const child = this.children[index];
@@ -272,10 +303,9 @@ export class Page extends Cached implements Address {
 
   /** Makes a gap of `bytes` for a new cell at `index`. The frame must be large enough. */
   insert(index: number, bytes: number): number {
-    const { offsets } = this;
+    const offsets = this.#offsetsFor(this.count + 1);
     const at = this.offsetOf(index);
     if (at < this.end) this.bytes.copyWithin(at + bytes, at, this.end);
-    if (offsets.length === this.count) offsets.push(0);
     for (let i = this.count; i > index; i--) offsets[i] = offsets[i - 1]! + bytes;
     offsets[index] = at;
     this.count++;
@@ -315,8 +345,9 @@ export class Page extends Cached implements Address {
   /** Appends the cells of `source` from `first` on. The frame must be large enough. */
   append(source: Page, first: number): void {
     const from = source.offsetOf(first);
+    const offsets = this.#offsetsFor(this.count + source.count - first);
     for (let i = first; i < source.count; i++) {
-      this.offsets[this.count++] = source.offsets[i]! - from + this.end;
+      offsets[this.count++] = source.offsets[i]! - from + this.end;
       this.size += this.level === 0 ? 1 : source.sizes[i]!;
     }
     this.end = copyBytes(source.bytes, from, source.end, this.bytes, this.end);

@@ -51,6 +51,26 @@ describe("the cache", () => {
     expect(paged.reads).toBe(before);
   });
 
+  it("lends up to half of its size to changed pages", () => {
+    const paged = stored(5_000, 100);
+    for (let at = 0; at < 1_000; at++) applyNext(paged.machine, put(name(at), "w"));
+    for (let at = 1_000; at < 5_000; at += 13) paged.machine.get(bytes(name(at)));
+    expect(paged.machine.paged.counts.cachedBytes).toBeLessThan(34 * 1024);
+    expect(paged.machine.paged.counts.cachedBytes).toBeGreaterThan(24 * 1024);
+  });
+
+  it("keeps no objects for evicted leaves in a branch that changes during every checkpoint", () => {
+    const paged = stored(3_000, 100);
+    for (let at = 0; at < 3_000; at += 30) {
+      paged.advance();
+      applyNext(paged.machine, put(name(at), "w".repeat(100)));
+      while (paged.isWriting) paged.advance();
+    }
+    const { children } = paged.store.forest.trees.records.root;
+    expect(children.length).toBeGreaterThan(50);
+    expect(children.filter(Boolean).length).toBeLessThan(20);
+  });
+
   it("returns values that outlive their page", () => {
     const paged = stored(2_000, 100, 8_192);
     const value = paged.machine.get(bytes(name(0)));

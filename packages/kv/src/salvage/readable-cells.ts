@@ -3,6 +3,7 @@ import type { PageSource } from "@d-engine/core/internal";
 import type { Address } from "../pages/address.js";
 import { Cell } from "../pages/cell.js";
 import { Page, POINTER_BYTES } from "../pages/page.js";
+import { NO_OFFSETS } from "../pages/page-cache.js";
 
 /** A cell of an intact leaf. It is valid until the next one is requested. */
 export interface ReadableCell {
@@ -20,7 +21,7 @@ export function readableCells(source: PageSource, root: Page): Generator<Readabl
 function* cellsBelow(source: PageSource, page: Page, cell: Cell): Generator<ReadableCell, void> {
   const bytes = readIntact(source, page);
   if (bytes === undefined) return;
-  page.use({ bytes, offsets: [] });
+  page.use({ bytes, offsets: NO_OFFSETS });
   if (!page.parse()) return;
   for (let at = 0; at < page.count; at++) {
     if (page.level === 0) yield { cell: cell.open(bytes, page.offsets[at]!), leaf: page };
