@@ -50,7 +50,7 @@ function cell(measurement: Measurement, name: FigureName): string {
   const values = valuesOf(measurement, name);
   if (values.length === 0) return "";
   const middle = FIGURES[name].text(median(values));
-  const showsSpread = name === mainFigure(measurement) && values.length > 1;
+  const showsSpread = name === mainFigure(measurement) && values.length > 1 && median(values) > 0;
   return showsSpread ? `${middle} ±${percent(spread(values))}` : middle;
 }
 
