@@ -1,5 +1,16 @@
+import { vi } from "vitest";
+
 /** Calls a node's console API the way the web page does. */
-export async function consoleCall(
+export async function consoleCall(...call: Parameters<typeof callOnce>) {
+  // A test can make calls faster than the console's limit allows. A refused call has no effect.
+  const attempt = async () => {
+    const answer = await callOnce(...call);
+    return !String(answer.body.message).includes("calls per second") && answer;
+  };
+  return await vi.waitUntil(attempt, { interval: 50, timeout: 30_000 });
+}
+
+async function callOnce(
   address: string | undefined,
   path: string,
   fields: object = {},
