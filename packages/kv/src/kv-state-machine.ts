@@ -521,13 +521,15 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   /** Returns the current state as snapshot records in `KV_NAMESPACE`. */
   snapshot(): StateSnapshot {
-    return new KvSnapshot(this.view());
+    return this.#store.forest.space.withOwnPin(() => new KvSnapshot(this.view()));
   }
 
   /** Like `snapshot`, but only for comparing members: stored refusals have no message. */
   comparableState(): StateSnapshot {
-    const { state, lastApplied } = this.view();
-    return new KvSnapshot(new KvView(comparableState(state), lastApplied));
+    return this.#store.forest.space.withOwnPin(() => {
+      const { state, lastApplied } = this.view();
+      return new KvSnapshot(new KvView(comparableState(state), lastApplied));
+    });
   }
 
   /** Estimates a snapshot's record count: one per key and at least one per retained revision. */

@@ -41,8 +41,8 @@ export const pageMutations: readonly Mutation[] = [
     name: "held-view-expires",
     breaks: "a view that is held keeps its files while it is unused",
     file: `${pages}/file-pins.ts`,
-    find: "return this.holders > 0 || this.idleTicks < idleTicksMax;",
-    replace: "return this.holders === 1 || this.idleTicks < idleTicksMax;",
+    find: "return this.holders > 0 ||",
+    replace: "return this.holders === 1 ||",
     tests,
   },
   {

@@ -15,6 +15,8 @@ export class FilePin {
    * progress, and the next.
    */
   flushesLeft = 2;
+  /** False if all its views are held, so that the files need not outlast the last release. */
+  lingers = true;
 
   constructor(files: Iterable<number>) {
     this.files = new Set(files);
@@ -31,7 +33,7 @@ export class FilePin {
   }
 
   get isActive(): boolean {
-    return this.holders > 0 || this.idleTicks < idleTicksMax;
+    return this.holders > 0 || (this.lingers && this.idleTicks < idleTicksMax);
   }
 }
 

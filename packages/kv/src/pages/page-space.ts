@@ -77,12 +77,25 @@ export class PageSpace {
 
   /** Calls `take`, whose views keep no files. They may be read only while the state keeps those. */
   withoutPin<T>(take: () => T): T {
+    return this.#withPin(new FilePin([]), take);
+  }
+
+  /** Calls `take`, which must hold its views. Their files can be deleted as soon as it releases them. */
+  withOwnPin<T>(take: () => T): T {
+    const own = this.pager.pins.add(this.pin.files);
+    own.lingers = false;
+    this.#recentPins = [...this.#recentPins.filter(({ isActive }) => isActive), own];
+    return this.#withPin(own, take);
+  }
+
+  #withPin<T>(temporary: FilePin, take: () => T): T {
     const { pin } = this;
-    this.pin = new FilePin([]);
+    this.pin = temporary;
     try {
       return take();
     } finally {
       this.pin = pin;
+      temporary.holders--;
     }
   }
 

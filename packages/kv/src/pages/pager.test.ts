@@ -166,6 +166,18 @@ describe("a view", () => {
     expect(paged.disk.files.has(first!)).toBe(false);
   });
 
+  it("of a snapshot keeps its files until the release, and no longer", () => {
+    const paged = stored(2_000, 100, 8_192);
+    const snapshot = paged.machine.snapshot();
+    for (let at = 0; at < 2_000; at++) applyNext(paged.machine, put(name(at), "new"));
+    compact(paged);
+    paged.settle();
+    expect(snapshot.next(Number.POSITIVE_INFINITY).length).toBeGreaterThan(2_000);
+    snapshot.release();
+    paged.sweep();
+    expect(paged.disk.bytes).toBe(paged.machine.paged.counts.fileBytes);
+  });
+
   it("keeps its files while it is in use", () => {
     const { paged, view } = outdated();
     for (let round = 0; round < 30; round++) {
