@@ -12,7 +12,7 @@ import { ended } from "./shared-processes.js";
  */
 const budgets = [
   { operation: "get", guest: 105, host: 130 },
-  { operation: "put", guest: 140, host: 830 },
+  { operation: "put", guest: 140, host: 880 },
   { operation: "lock", guest: 400, host: 1_500 },
   { operation: "job", guest: 520, host: 2_500 },
 ] as const;

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,8 +22,8 @@ function newDirectory(): string {
 }
 
 /** Starts a process that does not increment, so killing it loses no acknowledgment. */
-async function startIdle(processes: SharedProcesses) {
-  const child = processes.start("read", "stay");
+async function startIdle(processes: SharedProcesses, ...flags: readonly string[]) {
+  const child = processes.start("read", ...flags, "stay");
   const readers = () => processes.having("read").map(({ pid }) => pid);
   await expect.poll(readers, { timeout: 40_000 }).toContain(child.pid);
   return child;
@@ -111,7 +111,7 @@ describe("the process that takes over as host of a shared directory", () => {
   it("costs the guests neither locks nor calls, however long it loads the store", async () => {
     const dataDir = newDirectory();
     await using hosts = new SharedProcesses(dataDir);
-    const first = await startIdle(hosts);
+    const first = await startIdle(hosts, "noCheckpoints");
     await using guest = await SharedEngine.start({
       dataDir,
       mayHost: false,
@@ -123,6 +123,7 @@ describe("the process that takes over as host of a shared directory", () => {
     await expect.poll(() => hosts.having("read").length).toBe(2);
     await using lock = await acquireLock(client, "l", { ttlMs: 3_000 });
 
+    expect(readdirSync(dataDir, { recursive: true }).join()).not.toContain(".root");
     await ended(first, "SIGKILL");
     const killedMs = performance.now();
     await Promise.all([client.get("a"), lock.put("a", "1")]);
@@ -135,7 +136,7 @@ describe("the process that takes over as host of a shared directory", () => {
     const patient = { requestTimeoutMs: 40_000 };
     await using hosts = new SharedProcesses(dataDir, patient);
     await using counters = new SharedProcesses(dataDir, { ...patient, mayHost: false });
-    const first = await startIdle(hosts);
+    const first = await startIdle(hosts, "noCheckpoints");
     await using guest = await SharedEngine.start({ dataDir, ...patient, mayHost: false });
     const client = guest.client();
     const [writers, keysEach] = [500, 100];

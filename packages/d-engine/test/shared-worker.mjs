@@ -2,6 +2,7 @@
 // on each as JSON lines.
 import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
+import fs from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { runAsLeader } from "../../../lib/coordination.cjs";
 import { isEngineError, SharedEngine } from "../../../lib/index.cjs";
@@ -48,7 +49,14 @@ function slowDown(isOn) {
   if (isOn) brake = setInterval(block, 1).unref();
 }
 
+/** Makes the creation of page files hang, so that the next host has to replay the whole log. */
+function blockCheckpoints() {
+  const { open } = fs;
+  fs.open = (path, ...rest) => String(path).endsWith(".pages") || open(path, ...rest);
+}
+
 async function run() {
+  if (tasks.includes("noCheckpoints")) blockCheckpoints();
   const settings = JSON.parse(process.env.SHARED_SETTINGS ?? "{}");
   const onProgress = ({ phase, done, total }) => {
     if (phase === "replay" && tasks.includes("dieInReplay")) process.kill(process.pid, "SIGKILL");
