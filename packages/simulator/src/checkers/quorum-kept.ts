@@ -8,7 +8,7 @@ import type { Checker } from "./witness.js";
 export function quorumKept(electionTimeoutMs: number): Checker {
   return {
     rule: "I14",
-    stepped(_mirror, status, before) {
+    stepped(_mirror, status, before, tookMs) {
       if (status.role !== "leader" || before?.role !== "leader") return undefined;
       const { configuration: after } = status;
       const { configuration: old } = before;
@@ -19,7 +19,8 @@ export function quorumKept(electionTimeoutMs: number): Checker {
       if (votersOf(old) === votersOf(after)) return undefined;
       const isHeard = (id: number): boolean => {
         const silentMs = status.peers.find((peer) => peer.id === id)?.silentMs;
-        return id === status.id || (silentMs ?? Number.POSITIVE_INFINITY) <= electionTimeoutMs;
+        // The status is from the end of the event, and the node may have stalled after it decided.
+        return id === status.id || (silentMs ?? Infinity) - tookMs <= electionTimeoutMs;
       };
       if (quorumVote(voterSetsOf(after), isHeard) === "won") return undefined;
       return `changes the voters to ${votersOf(after)} at ${after.logId.index}, but no majority of them is responding`;

@@ -33,7 +33,12 @@ export interface Checker {
   /** Called when a created or received snapshot has become durable. */
   snapshot?(mirror: NodeMirror, lastIncluded: LogId): string | undefined;
   /** Called after each event on the node. */
-  stepped?(mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): Verdict;
+  stepped?(
+    mirror: NodeMirror,
+    status: RaftStatus,
+    before: RaftStatus | undefined,
+    tookMs: number,
+  ): Verdict;
   /** Called when a node has opened its log. `mirror` shows the minimum that it must hold. */
   recovered?(mirror: NodeMirror, hardState: HardState | undefined): string | undefined;
 }
@@ -105,10 +110,15 @@ export class Witness {
     }
   }
 
-  stepped(mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): void {
+  stepped(
+    mirror: NodeMirror,
+    status: RaftStatus,
+    before: RaftStatus | undefined,
+    tookMs = 0,
+  ): void {
     this.hasSeenCommit ||= status.commitIndex > 0;
     for (const checker of this.#checkers.stepped) {
-      this.#note(checker, mirror, checker.stepped?.(mirror, status, before));
+      this.#note(checker, mirror, checker.stepped?.(mirror, status, before, tookMs));
     }
   }
 

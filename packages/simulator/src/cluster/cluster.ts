@@ -321,7 +321,8 @@ export class Cluster<P extends ClusterPlan = Plan> {
       const status = driver.status();
       this.roster.observe(status);
       this.replacedVoters.observe(status.committedConfiguration);
-      this.witness.stepped(node.mirror, status, node.statusBefore);
+      const tookMs = (node.process?.nowMs ?? this.world.nowMs) - this.world.nowMs;
+      this.witness.stepped(node.mirror, status, node.statusBefore, tookMs);
       this.coverage.stepped(status, node.statusBefore);
       this.onStepped?.(node, status);
       this.world.trace.digest(status.term * 31 + status.commitIndex);
