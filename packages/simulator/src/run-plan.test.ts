@@ -43,6 +43,11 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
+  it("accepts a change of voters that a leader decided just before it stalled", async () => {
+    const result = await runPlan(drawPlan(8_300_117), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
   it("never elects a leader with votes from nodes that lack the entry that added them", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
