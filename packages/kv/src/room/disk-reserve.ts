@@ -4,7 +4,7 @@ export interface DiskReading {
   readonly sizeBytes: number;
 }
 
-/** What a `DiskReserve` asks of its node. */
+/** The calls that a `DiskReserve` makes to its node. */
 export interface DiskUser {
   /** The space that admitted writes may still take on the disk. */
   pendingBytes(): number;
@@ -31,7 +31,7 @@ const resumeFactor = 1.125;
 const unmeasuredShare = 1 / 16;
 /** The same near the limit, as a part of the reserve. */
 const unmeasuredShareMin = 1 / 256;
-/** What a command takes in the log and in the pages, besides its own bytes. */
+/** The space that a command takes in the log and in the pages, besides its own bytes. */
 const commandOverheadBytes = 256;
 
 /**

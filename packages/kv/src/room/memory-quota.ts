@@ -18,7 +18,7 @@ export interface RoomReading {
   readonly used: MemorySize;
   /** The quota, or else the store's size plus the free disk space above the reserve. */
   readonly max: MemorySize;
-  /** What sets `max`. It is `memory` only for a store without a disk. */
+  /** The source of `max`. It is `memory` only for a store without a disk. */
   readonly limitedBy: "disk" | "quota" | "memory";
   /** The larger of the heap and total usage ratios; 1 means full. */
   readonly share: number;

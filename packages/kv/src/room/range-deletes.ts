@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 const freeShare = 3 / 4;
 /** This much can wait in memory, so small ranges can be deleted without any free space. */
 const alwaysBytes = MIB;
-/** What an event takes in its page, besides the key and the value. */
+/** The space that an event takes in its page, besides the key and the value. */
 const eventBytes = 64;
 /** The number of keys at each end of a range from which its size is estimated. */
 const sampleKeys = 16;

@@ -62,7 +62,7 @@ export interface RepairReport {
   readonly isCustom?: true;
 }
 
-/** What the damaged pages held at the time of the checkpoint. Later puts may have replaced keys. */
+/** The data in the damaged pages at the time of the checkpoint. Later puts may have replaced keys. */
 export interface AffectedData {
   /** The number of keys. */
   readonly keys: number;

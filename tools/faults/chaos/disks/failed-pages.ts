@@ -20,7 +20,7 @@ async function readAll(client: EngineClient, keys: number, bytes: number): Promi
   }
 }
 
-/** Nothing depends on a checkpoint yet, so the node must go on, and take another one. */
+/** Nothing depends on a checkpoint yet, so the node must keep running and take another one. */
 async function checkpointFails(calls: string): Promise<string> {
   // So little is written that the log stays in its segment, and makes none of these calls.
   await using bed = await DiskBed.start({ nodes: 1, args: ["--snapshot-entries", "50"] });

@@ -10,7 +10,7 @@ export interface StoreUsage {
    * the free disk space above the node's reserve.
    */
   readonly quotaBytes: number;
-  /** What sets `quotaBytes`. It is `memory` for an engine in memory. */
+  /** The source of `quotaBytes`. It is `memory` for an engine in memory. */
   readonly limitedBy: "disk" | "quota" | "memory";
   /**
    * `scarce` from 80% of `quotaBytes`, or when the disk is nearly full. A `full` store rejects writes

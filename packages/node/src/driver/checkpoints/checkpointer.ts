@@ -86,7 +86,7 @@ export class Checkpointer {
     if (this.#failure !== undefined) return share >= changedLimits.failing && !this.#keepsInMemory;
     const pressure = this.#pressure;
     const needsSpace = pressure.awaitsUnusedFiles || (pressure.isTight && this.#task !== undefined);
-    // Files are given up only by a checkpoint, which needs the end of the entry.
+    // Only a checkpoint frees files, and it needs the end of the entry.
     if (needsSpace && !isWithinEntry()) return true;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.

@@ -126,7 +126,7 @@ describe("A checkpointer on a full disk", () => {
     expect(bed.disk.isFull).toBe(false);
   });
 
-  it("lets applying go on if a download keeps the files for long", async () => {
+  it("resumes applying if a download keeps the files for too long", async () => {
     const bed = await Bed.full();
     bed.store.paged.forest.space.freeze().hold();
     await bed.apply(kv({ kind: "deleteRange", key: utf8("k/"), rangeEnd: utf8(keyOf(1_000)) }));

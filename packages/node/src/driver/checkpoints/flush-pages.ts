@@ -1,7 +1,7 @@
 import { isEngineError } from "@d-engine/core";
 import type { ChangedPages, PagedState, PageFlush, PageStore } from "@d-engine/core/internal";
 
-/** What a flush has written, and the files that its state refers to. */
+/** The bytes that a flush has written, and the files that its state refers to. */
 export interface Flushed {
   readonly bytes: number;
   readonly files: readonly number[];
