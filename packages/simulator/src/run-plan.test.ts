@@ -48,6 +48,11 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
+  it("sends a usable snapshot to the last other voter while removing it", async () => {
+    const result = await runPlan(drawPlan(8_401_931), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
   it("never elects a leader with votes from nodes that lack the entry that added them", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();

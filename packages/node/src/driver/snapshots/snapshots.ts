@@ -244,8 +244,10 @@ export class Snapshots {
     return this.#setup.node.termAt(newest.lastIncluded.index) === undefined ? undefined : newest;
   }
 
+  /** A leader still replicates to members that it is removing, and may need their votes. */
   get #isAlone(): boolean {
-    return this.#setup.node.configuration.members.length === 1;
+    const { node } = this.#setup;
+    return node.configuration.members.length === 1 && node.status().peers.length === 0;
   }
 
   #snapshotToSend(): SnapshotLabel | "making" | undefined {
