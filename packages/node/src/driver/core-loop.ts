@@ -287,7 +287,7 @@ export class CoreLoop<Result> {
     const entry = append.length === 1 && hardState === undefined ? append[0] : undefined;
     // With all earlier entries applied, this write also records that they are committed.
     if (entry?.index !== stateMachine.lastApplied + 1) return false;
-    return node.configuration.members.length === 1 && time.isSafeToLose(entry);
+    return node.leadsAlone && time.isSafeToLose(entry);
   }
 
   /** Passes the commit index to the log, which records it when it goes idle or closes. */

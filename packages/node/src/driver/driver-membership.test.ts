@@ -189,6 +189,8 @@ describe("Driver.changeMembership", () => {
     const [lead] = [leader()];
     const others = nodes.filter((each) => each !== lead).map(({ node }) => node.status().nodeId);
     const change = follow(lead?.node.driver.changeMembership(remove(...others)) ?? never());
+    await clock.advanceUntil(() => lead?.node.driver.configuration.outgoingVoters !== undefined);
+    expect(lead?.node.isOnlyMember).toBe(false);
     await clock.advance(50);
     expect(change()).toMatchObject({ kind: "resolved", value: { outgoingVoters: undefined } });
     expect(lead?.node.isOnlyMember).toBe(true);

@@ -305,8 +305,10 @@ export class Driver<Result> {
    * Whether this is the only member. Called on every embedded call, so it avoids address lookups.
    */
   get isOnlyMember(): boolean {
-    const { logId, members } = this.#parts.membership.applied.current;
+    const { logId, members, outgoingVoters } = this.#parts.membership.applied.current;
     const { nodeId, joinedAt } = this.identity;
+    // Voters that are being removed still vote, and one of them may lead.
+    if (outgoingVoters !== undefined) return false;
     // A configuration from before this node joined may list an earlier node with this ID.
     return logId.index >= joinedAt && members.length === 1 && members[0]?.id === nodeId;
   }
