@@ -57,7 +57,7 @@ export class KvStore implements LeaseStore {
     this.#revision = contents.revision ?? 0;
     this.#bytes = contents.bytes ?? 0;
     this.#keyBytes = contents.keyBytes ?? 0;
-    this.history = contents.history ?? new History(this.forest.trees.events);
+    this.history = contents.history ?? new History(this.forest);
     this.leases = contents.leases ?? new LeaseTable(this.forest);
     this.sessions = contents.sessions ?? new SessionTable();
     this.auth = contents.auth ?? new AuthState();
@@ -104,7 +104,7 @@ export class KvStore implements LeaseStore {
     this.#changes++;
     this.#bytes += to - from + (previous === undefined ? key.length : -previous.valueBytes);
     if (previous === undefined) this.#keyBytes += key.length;
-    this.history.append(revision, tree.key, record, previous);
+    this.history.recordChange(revision, key, record, previous);
     putRecord(tree, record);
     // The command's buffer must not stay in memory.
     record.bytes = NO_BYTES;
@@ -124,7 +124,7 @@ export class KvStore implements LeaseStore {
     this.#changes++;
     this.#bytes -= key.length + record.valueBytes;
     this.#keyBytes -= key.length;
-    this.history.append(this.#revision + 1, tree.key, undefined, record);
+    this.history.recordChange(this.#revision + 1, key, undefined, record);
     tree.remove();
     if (record.lease !== 0) this.leases.detach(record.lease, key);
     return true;

@@ -1,10 +1,10 @@
 import { countWork, invariant } from "@d-engine/core";
 import { numberKey } from "../pages/bytes.js";
+import type { Forest } from "../pages/forest.js";
 import type { SearchKey } from "../pages/search-key.js";
 import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
 import type { RecordParts } from "../records/record-parts.js";
-import { appendEvent, EventCell, type NewEvent } from "./event-cell.js";
+import { appendEvent, EventCell, type EventTrees, type NewEvent } from "./event-cell.js";
 import { type EventVisitor, eventBytes, type KvEvent } from "./kv-event.js";
 import { type RevisionEvents, StoredRevision } from "./revision-events.js";
 import { RevisionIndex } from "./revision-index.js";
@@ -16,18 +16,27 @@ export interface LogPosition {
 }
 
 /** Events in revision order, in a tree that grows at its end and shrinks at its start. */
-export class EventLog {
-  readonly tree: Tree;
+export class EventLog implements EventTrees {
+  readonly events: Tree;
+  readonly records: Tree;
   /** The number of events that have been dropped, which is the ordinal of the oldest one held. */
   dropped = 0;
 
   /** The latest event. Its `bytesBefore` includes its own bytes once it has been added. */
-  readonly #last: NewEvent = { revision: 0, index: 0, bytesBefore: 0 };
+  readonly #last: NewEvent = {
+    revision: 0,
+    index: 0,
+    bytesBefore: 0,
+    isSorted: false,
+    isLink: false,
+  };
+  #lastKey = "";
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
-  constructor(tree: Tree) {
-    this.tree = tree;
+  constructor({ events, records }: Forest["trees"]) {
+    this.events = events;
+    this.records = records;
   }
 
   /** The numbers that a checkpoint stores beside the tree. */
@@ -43,30 +52,90 @@ export class EventLog {
   }
 
   get end(): LogPosition {
-    return { ordinal: this.dropped + this.tree.size, bytes: this.#last.bytesBefore };
+    return { ordinal: this.dropped + this.events.size, bytes: this.#last.bytesBefore };
   }
 
   get lastRevision(): number | undefined {
-    return this.tree.size === 0 ? undefined : this.#last.revision;
+    return this.events.size === 0 ? undefined : this.#last.revision;
   }
 
+  /** Adds an event that holds its records. */
   add(
     revision: number,
     key: SearchKey,
     record: RecordParts | undefined,
     previous: RecordParts | undefined,
   ): void {
+    this.#begin(revision, false, false);
+    this.#append(key, record, previous);
+  }
+
+  /** Adds the event of a change that is about to be made at the cursor of `records`. */
+  addChange(
+    revision: number,
+    key: string,
+    record: RecordParts | undefined,
+    previous: RecordParts | undefined,
+  ): void {
+    const last = this.#last;
+    const isSorted = revision !== last.revision || (last.isSorted && key > this.#lastKey);
+    // A key in a random place costs a page anyway, and its link would cost a read.
+    const isLink =
+      isSorted && record !== undefined && mayBeLinked(record) && this.records.followsLastInsert;
+    this.#lastKey = key;
+    this.#begin(revision, isSorted, isLink);
+    this.#append(this.records.key, record, previous);
+  }
+
+  /** Points the link of `key` at `revision`, if there is one, to the event that is added next. */
+  redirectLink(revision: number, key: string): void {
+    const { events } = this;
+    const { cursor } = events;
+    // Only the sorted start of a revision has links.
+    let low = events.rank(numberKey(revision));
+    let high = events.rank(numberKey(revision + 1));
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      cursor.seekRank(events.root, middle);
+      const found = cell.open(cursor).isSorted ? cell.key : undefined;
+      if (found === key) {
+        if (!cell.isLink) return;
+        events.own();
+        cell.open(cursor).setDistance(events.size - middle);
+        return;
+      }
+      if (found !== undefined && found < key) low = middle + 1;
+      else high = middle;
+    }
+  }
+
+  #begin(revision: number, isSorted: boolean, isLink: boolean): void {
     const last = this.#last;
     invariant(revision >= last.revision, "events are added out of order");
     last.index = revision === last.revision ? last.index + 1 : 0;
     last.revision = revision;
-    appendEvent(this.tree, last, key, record, previous);
+    last.isSorted = isSorted;
+    last.isLink = isLink;
+  }
+
+  #append(
+    key: SearchKey,
+    record: RecordParts | undefined,
+    previous: RecordParts | undefined,
+  ): void {
+    const last = this.#last;
+    appendEvent(this.events, last, key, record, previous);
     last.bytesBefore += eventBytes(key.length, previous === undefined ? 0 : previous.valueBytes);
+  }
+
+  /** Returns the trees as they are now. */
+  frozen(): EventTrees {
+    return { events: this.events.frozen(), records: this.records.frozen() };
   }
 
   /** Drops a page of the oldest events, but none from `ordinal` on. Returns how many. */
   dropBefore(ordinal: number): number {
-    const count = this.tree.removeFirst(ordinal - this.dropped);
+    const count = this.events.removeFirst(ordinal - this.dropped);
     this.dropped += count;
     this.#indexes.clear();
     return count;
@@ -74,20 +143,25 @@ export class EventLog {
 
   /** Returns the position of the first event at or after `revision`. */
   positionOf(revision: number): LogPosition {
-    const rank = this.tree.rank(numberKey(revision));
-    if (rank === this.tree.size) return this.end;
+    const rank = this.events.rank(numberKey(revision));
+    if (rank === this.events.size) return this.end;
     return { ordinal: this.dropped + rank, bytes: this.at(this.dropped + rank).bytesBefore };
   }
 
   /** Opens a held event. */
   at(ordinal: number): EventCell {
-    return cell.open(this.tree.cursorAtRank(ordinal - this.dropped));
+    return cell.open(this.events.cursorAtRank(ordinal - this.dropped));
   }
 
   /** The events of the latest revision, which must exist. */
   latest(): RevisionEvents {
     const { revision, index } = this.#last;
-    return new StoredRevision(this, revision, this.dropped + this.tree.size - index - 1, index + 1);
+    return new StoredRevision(
+      this,
+      revision,
+      this.dropped + this.events.size - index - 1,
+      index + 1,
+    );
   }
 
   /**
@@ -115,11 +189,11 @@ export class EventLog {
     // The latest revision grows while its command runs.
     const isStale = revision === this.#last.revision && index?.length !== this.#last.index + 1;
     if (index !== undefined && !isStale) return index.find(key);
-    const cursor = this.tree.cursorAt(numberKey(revision));
+    const cursor = this.events.cursorAt(numberKey(revision));
     let searched = 0;
     for (let has = cursor.settle(); has; has = cursor.next()) {
       if (cell.open(cursor).revision !== revision) break;
-      if (cell.key === key) return cell.event(this.tree.pager);
+      if (cell.key === key) return cell.event(this);
       if (++searched === searchedMax) return this.#indexOf(revision).find(key);
     }
     return undefined;
@@ -130,7 +204,7 @@ export class EventLog {
    * after `eventsMax` events.
    */
   visitPutsBack(from: number, to: number, eventsMax: number, visit: PutVisitor): boolean {
-    const cursor = this.tree.cursorAt(numberKey(to + 1));
+    const cursor = this.events.cursorAt(numberKey(to + 1));
     let left = eventsMax;
     while (cursor.previous()) {
       const { revision, isDelete } = cell.open(cursor);
@@ -152,6 +226,17 @@ export class EventLog {
   }
 }
 
+/** Whether the event that wrote a record may have a link to it. Large values are shared anyway. */
+export function mayBeLinked({ version, from, to }: RecordParts): boolean {
+  return version === 1 && to - from >= linkedBytesMin;
+}
+
+/**
+ * A shorter value saves too little to pay for the search when it is replaced. This is part of the
+ * format: raising it would leave stored links without a target.
+ */
+const linkedBytesMin = 32;
+
 /** Called with the key and revision of each put. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;
 
@@ -165,16 +250,17 @@ const cell = new EventCell();
 
 /** Visits the events of revisions [`from`, `to`), skipping the first `skipped` without reading them. */
 export function visitEvents(
-  tree: TreeReader,
+  trees: EventTrees,
   from: number,
   to: number,
   visit: EventVisitor,
   skipped = 0,
 ): void {
-  const rank = tree.rank(numberKey(from)) + skipped;
-  if (rank >= tree.size) return;
-  const cursor = tree.cursorAtRank(rank);
+  const { events } = trees;
+  const rank = events.rank(numberKey(from)) + skipped;
+  if (rank >= events.size) return;
+  const cursor = events.cursorAtRank(rank);
   do {
-    if (cell.open(cursor).revision >= to || !visit(cell.event(tree.pager))) return;
+    if (cell.open(cursor).revision >= to || !visit(cell.event(trees))) return;
   } while (cursor.next());
 }

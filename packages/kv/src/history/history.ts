@@ -1,10 +1,16 @@
+import type { Forest } from "../pages/forest.js";
 import { SearchKey } from "../pages/search-key.js";
-import type { Tree } from "../pages/tree.js";
 import type { KeyRange } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
 import { RecordParts } from "../records/record-parts.js";
 import { type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
-import { EventLog, type LogPosition, type PutVisitor, visitEvents } from "./event-log.js";
+import {
+  EventLog,
+  type LogPosition,
+  mayBeLinked,
+  type PutVisitor,
+  visitEvents,
+} from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { type PresenceChange, PresenceChanges } from "./presence-changes.js";
 import type { RevisionEvents } from "./revision-events.js";
@@ -52,16 +58,19 @@ export class History implements HistoryEvents {
   /** Where the events that are not compacted begin. */
   #start: LogPosition = { ordinal: 0, bytes: 0 };
 
-  constructor(tree: Tree, bounds: HistoryBounds = { oldestRevision: 0, oldestEventRevision: 1 }) {
-    this.#log = new EventLog(tree);
+  constructor(
+    forest: Forest,
+    bounds: HistoryBounds = { oldestRevision: 0, oldestEventRevision: 1 },
+  ) {
+    this.#log = new EventLog(forest.trees);
     this.#presence = new PresenceChanges(this.#log);
     this.#oldestRevision = bounds.oldestRevision;
     this.#oldestEventRevision = bounds.oldestEventRevision;
   }
 
   /** Returns the history of a checkpoint. `next` reads what `counters` returned. */
-  static restored(tree: Tree, next: () => number): History {
-    const history = new History(tree, { oldestRevision: next(), oldestEventRevision: next() });
+  static restored(forest: Forest, next: () => number): History {
+    const history = new History(forest, { oldestRevision: next(), oldestEventRevision: next() });
     history.#start = { ordinal: next(), bytes: next() };
     history.#log.restore(next);
     return history;
@@ -86,7 +95,19 @@ export class History implements HistoryEvents {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
 
-  /** Records a change to a key in the newest revision. See `appendEvent`. */
+  /** Records a change that is about to be made at the cursor of the tree of records. */
+  recordChange(
+    revision: number,
+    key: string,
+    record: RecordParts | undefined,
+    previous: RecordParts | undefined,
+  ): void {
+    const isRecent = previous !== undefined && previous.modRevision >= this.#oldestEventRevision;
+    if (isRecent && mayBeLinked(previous)) this.#log.redirectLink(previous.modRevision, key);
+    this.#log.addChange(revision, key, record, previous);
+  }
+
+  /** Adds an event of a snapshot to the newest revision. See `appendEvent`. */
   append(
     revision: number,
     key: SearchKey,
@@ -107,7 +128,7 @@ export class History implements HistoryEvents {
       if (given === undefined) return undefined;
       const { memory, from, to } = given;
       const numbered = new RecordParts().setNumbers(given);
-      return numbered.setValue(this.#log.tree.space, new Uint8Array(memory), from, to, false);
+      return numbered.setValue(this.#log.events.space, new Uint8Array(memory), from, to, false);
     };
     this.append(revision, new SearchKey().set(key), parts(record), parts(previous));
   }
@@ -158,7 +179,7 @@ export class History implements HistoryEvents {
 
   /** Whether any events are held, including compacted ones. */
   get hasEvents(): boolean {
-    return this.#log.tree.size > 0;
+    return this.#log.events.size > 0;
   }
 
   /** The size of all events, including compacted ones that have not been swept. */
@@ -185,7 +206,7 @@ export class History implements HistoryEvents {
   }
 
   visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
-    visitEvents(this.#log.tree, from, to, visit, skipped);
+    visitEvents(this.#log, from, to, visit, skipped);
   }
 
   /** Returns the events of the latest revision, which must exist. */
@@ -254,11 +275,11 @@ export class History implements HistoryEvents {
 
   /** Returns a frozen view of the events, unaffected by later compaction. */
   view(): HistoryEvents {
-    const tree = this.#log.tree.frozen();
+    const trees = this.#log.frozen();
     return {
       oldestRevision: this.#oldestRevision,
       oldestEventRevision: this.#oldestEventRevision,
-      visit: (from, to, visit, skipped) => visitEvents(tree, from, to, visit, skipped),
+      visit: (from, to, visit, skipped) => visitEvents(trees, from, to, visit, skipped),
     };
   }
 }

@@ -88,12 +88,12 @@ export class PresenceChanges {
   }
 
   #block(number: number, end: number): Block {
-    const { tree, dropped } = this.#log;
+    const { events, dropped } = this.#log;
     const block = this.#blocks.get(number) ?? { end: number * BLOCK_EVENTS, changes: [] };
     if (block.end === end) return block;
     this.#forget(number);
     const from = Math.max(block.end, dropped);
-    const cursor = tree.cursorAtRank(from - dropped);
+    const cursor = events.cursorAtRank(from - dropped);
     for (let ordinal = from; ordinal < end; ordinal++, cursor.next()) {
       const { revision, isDelete, isCreate } = cell.open(cursor);
       if (isDelete || isCreate) block.changes.push({ key: cell.key, revision, isDelete });

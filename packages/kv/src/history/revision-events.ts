@@ -1,8 +1,7 @@
 import { invariant } from "@d-engine/core";
 import type { Cursor } from "../pages/cursor.js";
 import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
-import { EventCell } from "./event-cell.js";
+import { EventCell, type EventTrees } from "./event-cell.js";
 import type { KvEvent } from "./kv-event.js";
 
 /**
@@ -22,25 +21,29 @@ export interface RevisionEvents extends Iterable<KvEvent> {
 }
 
 /** The events that a store holds, and the ordinal of the first one. */
-interface HeldEvents<Reader extends TreeReader> {
-  readonly tree: Reader;
+interface HeldEvents extends EventTrees {
   readonly dropped: number;
+}
+
+interface LiveEvents extends HeldEvents {
+  readonly events: Tree;
+  frozen(): EventTrees;
 }
 
 /** The events of one revision, read in place from the tree of events. */
 export class StoredRevision implements RevisionEvents {
   readonly revision: number;
   readonly length: number;
-  readonly #log: HeldEvents<Tree>;
+  readonly #log: LiveEvents;
   readonly #first: number;
-  #frozen: HeldEvents<TreeReader> | undefined;
+  #frozen: HeldEvents | undefined;
   /** The cursor of the last read, its index, and the version of the live tree at that time. */
   #cursor: Cursor | undefined;
   #at = 0;
   #version = 0;
 
   /** `first` is the ordinal of the revision's first event. */
-  constructor(log: HeldEvents<Tree>, revision: number, first: number, length: number) {
+  constructor(log: LiveEvents, revision: number, first: number, length: number) {
     this.#log = log;
     this.revision = revision;
     this.#first = first;
@@ -52,7 +55,7 @@ export class StoredRevision implements RevisionEvents {
   }
 
   event(at: number): KvEvent {
-    return this.#open(at).event(this.#log.tree.pager);
+    return this.#open(at).event(this.#frozen ?? this.#log);
   }
 
   valueBytes(at: number): number {
@@ -60,7 +63,7 @@ export class StoredRevision implements RevisionEvents {
   }
 
   keep(): void {
-    this.#frozen ??= { tree: this.#log.tree.frozen(), dropped: this.#log.dropped };
+    this.#frozen ??= { ...this.#log.frozen(), dropped: this.#log.dropped };
     this.#cursor = undefined;
   }
 
@@ -69,15 +72,15 @@ export class StoredRevision implements RevisionEvents {
   }
 
   #open(at: number): EventCell {
-    const { tree, dropped } = this.#frozen ?? this.#log;
-    const version = this.#frozen === undefined ? this.#log.tree.version : 0;
+    const { events, dropped } = this.#frozen ?? this.#log;
+    const version = this.#frozen === undefined ? this.#log.events.version : 0;
     let cursor = version === this.#version ? this.#cursor : undefined;
     if (cursor !== undefined && at === this.#at + 1) {
-      tree.markUsed();
+      events.markUsed();
       cursor.next();
     } else if (cursor === undefined || at !== this.#at) {
       invariant(this.#first >= dropped, "the events of a compacted revision were read");
-      cursor = tree.cursorAtRank(this.#first - dropped + at);
+      cursor = events.cursorAtRank(this.#first - dropped + at);
     }
     this.#cursor = cursor;
     this.#at = at;

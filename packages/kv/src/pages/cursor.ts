@@ -30,6 +30,15 @@ export class Cursor {
     return this.indexes[0]! < this.pages[0]!.size;
   }
 
+  /** The number of cells before the cursor. */
+  get rank(): number {
+    let rank = this.indexes[0]!;
+    for (let level = 1; level <= this.top; level++) {
+      rank += sizeBefore(this.#pager.loadCold(this.pages[level]!), this.indexes[level]!);
+    }
+    return rank;
+  }
+
   /** Opens the cell at the cursor. */
   cell(): Cell {
     const { bytes, offsets } = this.leaf;

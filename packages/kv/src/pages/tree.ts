@@ -58,6 +58,12 @@ export class Tree extends TreeReader {
     this.#exists = false;
   }
 
+  /** Whether the cursor is right after the cell that its leaf got last. */
+  get followsLastInsert(): boolean {
+    const { pages, indexes } = this.cursor;
+    return indexes[0] === pages[0]!.inserted + 1;
+  }
+
   /** Makes the pages at the cursor writable, which keeps them in memory. Returns the leaf. */
   own(): Page {
     const { space } = this;

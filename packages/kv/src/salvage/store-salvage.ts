@@ -58,7 +58,7 @@ export class StoreSalvage {
   finish(lastApplied: LogIndex): StateSnapshot {
     const { forest } = this;
     const { revision, auth } = this.#root;
-    const history = new History(forest.trees.events, withoutHistory(revision));
+    const history = new History(forest, withoutHistory(revision));
     const sizes = { bytes: this.#bytes, keyBytes: this.#keyBytes };
     const contents = { forest, revision, auth, history, ...sizes, ...this.#leases.finish() };
     return new CheckpointRoot(new KvStore(contents), lastApplied);

@@ -113,7 +113,7 @@ export class CheckpointRestoration implements StateRestoration {
     forest.decode(reader);
     const next = (): number => reader.uint64("counter");
     const [revision, bytes, keyBytes] = [next(), next(), next()];
-    const history = History.restored(forest.trees.events, next);
+    const history = History.restored(forest, next);
     if (reader.hasMore()) corrupt("has too many counters");
     return { revision, bytes, keyBytes, history, leases: new LeaseRestoration(forest) };
   }

@@ -35,7 +35,7 @@ export class HistoryRestoration {
   #present = 0;
 
   constructor(bounds: HistoryBounds, forest: Forest) {
-    this.history = new History(forest.trees.events, bounds);
+    this.history = new History(forest, bounds);
     this.#bounds = bounds;
     this.#forest = forest;
     this.#records = new TreeRecords(forest.trees.records);
