@@ -29,26 +29,86 @@ export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-/** Builds a leaf page from exactly `count` elements, whose keys and values total `dataBytes`. */
-export function leafPage(
-  id: number,
-  elements: Iterator<LeafElement>,
-  count: number,
-  dataBytes: number,
-): Buffer {
-  const page = newPage(id, PAGE_KIND.leaf, count, dataBytes);
-  const writer = new Writer(page);
-  writer.position = PAGE_HEAD_BYTES + ELEMENT_BYTES * count;
-  for (let index = 0; index < count; index++) {
-    const { value: element } = elements.next();
-    const at = PAGE_HEAD_BYTES + ELEMENT_BYTES * index;
-    page.writeUInt32LE(element.isBucket === true ? BUCKET_FLAG : 0, at);
-    page.writeUInt32LE(writer.position - at, at + 4);
-    page.writeUInt32LE(element.keyBytes, at + 8);
-    page.writeUInt32LE(element.valueBytes, at + 12);
-    element.write(writer);
+/** Measures one leaf page after the other, without reading keys or values. */
+export class LeafMeasure {
+  count = 0;
+  protected dataBytes = 0;
+  protected firstKeyBytes = 0;
+
+  get bytes(): number {
+    return PAGE_HEAD_BYTES + ELEMENT_BYTES * this.count + this.dataBytes;
   }
-  return page;
+
+  /** An element that is larger than a page gets a leaf of its own. */
+  fits({ keyBytes, valueBytes }: LeafElement): boolean {
+    return this.count === 0 || this.bytes + ELEMENT_BYTES + keyBytes + valueBytes <= PAGE_BYTES;
+  }
+
+  add({ keyBytes, valueBytes }: LeafElement): void {
+    if (this.count === 0) this.firstKeyBytes = keyBytes;
+    this.count += 1;
+    this.dataBytes += keyBytes + valueBytes;
+  }
+
+  /** Returns a placeholder with the length of the first key. */
+  firstKey(): Uint8Array {
+    return new Uint8Array(this.firstKeyBytes);
+  }
+
+  /** Starts the next leaf. */
+  finish(_id: number): Uint8Array | undefined {
+    this.count = 0;
+    this.dataBytes = 0;
+    this.firstKeyBytes = 0;
+    return undefined;
+  }
+}
+
+/** Builds one leaf page after the other. It copies each element at once. */
+export class LeafBuilder extends LeafMeasure {
+  #data = new Uint8Array(PAGE_BYTES);
+  #writer = new Writer(this.#data);
+  /** The flags, key length and value length of each element. */
+  readonly #heads: number[] = [];
+
+  override add(element: LeafElement): void {
+    const at = this.dataBytes;
+    super.add(element);
+    if (this.dataBytes > this.#data.length) {
+      const data = new Uint8Array(Math.max(this.dataBytes, 2 * this.#data.length));
+      data.set(this.#data);
+      this.#data = data;
+      this.#writer = new Writer(data);
+    }
+    this.#writer.position = at;
+    element.write(this.#writer);
+    const flags = element.isBucket === true ? BUCKET_FLAG : 0;
+    this.#heads.push(flags, element.keyBytes, element.valueBytes);
+  }
+
+  override firstKey(): Uint8Array {
+    return this.#data.slice(0, this.firstKeyBytes);
+  }
+
+  /** Returns the page, and starts the next leaf. */
+  override finish(id: number): Uint8Array {
+    const page = newPage(id, PAGE_KIND.leaf, this.count, this.dataBytes);
+    let dataAt = PAGE_HEAD_BYTES + ELEMENT_BYTES * this.count;
+    page.set(this.#data.subarray(0, this.dataBytes), dataAt);
+    for (let index = 0; index < this.count; index++) {
+      const at = PAGE_HEAD_BYTES + ELEMENT_BYTES * index;
+      const keyBytes = this.#heads[3 * index + 1]!;
+      const valueBytes = this.#heads[3 * index + 2]!;
+      page.writeUInt32LE(this.#heads[3 * index]!, at);
+      page.writeUInt32LE(dataAt - at, at + 4);
+      page.writeUInt32LE(keyBytes, at + 8);
+      page.writeUInt32LE(valueBytes, at + 12);
+      dataAt += keyBytes + valueBytes;
+    }
+    this.#heads.length = 0;
+    super.finish(id);
+    return page;
+  }
 }
 
 export function branchPage(id: number, elements: readonly BranchElement[]): Buffer {
