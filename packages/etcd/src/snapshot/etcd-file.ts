@@ -10,14 +10,16 @@ import {
   beginNested,
   bigSize,
   leaseSize,
+  type NamedLease,
   nestedSize,
   numberSize,
   writeBig,
   writeLease,
   writeNumber,
 } from "../wire/key-values.js";
+import { LeaseNumbers } from "./lease-numbers.js";
 import { loginsBucket } from "./logins-bucket.js";
-import { orderOfWrites } from "./order-of-writes.js";
+import { OrderOfWrites } from "./order-of-writes.js";
 
 /**
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
@@ -27,15 +29,16 @@ export function* planEtcdFile(
   view: KvView,
   wallMs = realTime.wallMs(),
 ): Generator<undefined, BoltFile, undefined> {
-  const ranks = yield* orderOfWrites(view);
+  const order = yield* OrderOfWrites.plan(view);
+  const leases = yield* LeaseNumbers.plan(view.state.leases);
   return yield* BoltFile.plan([
     ...["alarm", "auth"].map(emptyBucket),
     { name: "authRoles", elements: () => roleElements(view.state.auth) },
     { name: "authUsers", elements: () => userElements(view.state.auth) },
     emptyBucket("cluster"),
     ...loginsBucket(view.state.auth),
-    { name: "key", elements: () => keyElements(view, ranks) },
-    { name: "lease", elements: () => leaseElements(view, wallMs) },
+    { name: "key", elements: () => keyElements(order, leases) },
+    { name: "lease", elements: () => leaseElements(leases, wallMs) },
     ...["members", "members_removed"].map(emptyBucket),
     { name: "meta", elements: () => metaElements(view.revision) },
   ]);
@@ -45,19 +48,12 @@ function emptyBucket(name: string): Bucket {
   return { name, elements: () => [] };
 }
 
-function* keyElements(view: KvView, ranks: Uint32Array): Generator<LeafElement> {
-  const { leases } = view.state;
+function* keyElements(order: OrderOfWrites, leases: LeaseNumbers): Generator<LeafElement> {
   const element = new KeyElement();
-  for (const rank of ranks) {
-    const [key, record] = view.at(rank);
-    const leaseAlias = record.lease === 0 ? undefined : leases.aliasOf?.(record.lease);
-    element.take(key, leaseAlias === undefined ? record : withAlias(record, leaseAlias));
+  for (const [key, record] of order.records()) {
+    element.take(key, record, leases.aliasOf(record.lease));
     yield element;
   }
-}
-
-function withAlias(record: KvRecord, leaseAlias: bigint): NamedRecord {
-  return { ...record, memory: record.memory, leaseAlias };
 }
 
 /** A key as etcd stores it: a `KeyValue` under its mod revision. Reused for all keys. */
@@ -65,36 +61,36 @@ class KeyElement implements LeafElement {
   readonly keyBytes = revisionKeyBytes;
   valueBytes = 0;
   #key = "";
-  #record: NamedRecord | undefined;
+  #record: KvRecord | undefined;
+  #lease: NamedLease = { lease: 0 };
   #revision = 0;
   #subRevision = 0;
 
-  take(key: string, record: NamedRecord): void {
+  take(key: string, record: KvRecord, leaseAlias: bigint | undefined): void {
     this.#subRevision = record.modRevision === this.#revision ? this.#subRevision + 1 : 0;
     this.#revision = record.modRevision;
     this.#key = key;
     this.#record = record;
-    this.valueBytes = keyValueSize(key, record);
+    this.#lease = leaseAlias === undefined ? record : { lease: record.lease, leaseAlias };
+    this.valueBytes = keyValueSize(key, record) + leaseSize(this.#lease);
   }
 
   write(writer: Writer): void {
     writer.raw(revisionBytes(this.#revision, this.#subRevision));
     writeKeyValue(writer, this.#key, this.#record!);
+    writeLease(writer, this.#lease);
   }
 }
 
 /** Includes the implicit leases of puts with an expiry, so that those keys expire in etcd too. */
-function* leaseElements({ state }: KvView, wallMs: number): Generator<LeafElement> {
-  const leases = Array.from(
-    state.leases.leases(),
-    ({ id, ttlMs, deadlineMs, alias, wallClock }) => ({
-      number: BigInt.asUintN(64, alias ?? BigInt(id)),
-      ttlMs: wallClock ? Math.max(1, deadlineMs - wallMs) : ttlMs,
-    }),
-  );
-  // Sort in byte order, which differs from ID order only for aliased leases.
-  leases.sort((a, b) => (a.number < b.number ? -1 : 1));
-  for (const { number, ttlMs } of leases) {
+function* leaseElements(leases: LeaseNumbers, wallMs: number): Generator<LeafElement | undefined> {
+  for (const numbered of leases.inOrder()) {
+    if (numbered === undefined) {
+      yield;
+      continue;
+    }
+    const { number, lease } = numbered;
+    const ttlMs = lease.wallClock ? Math.max(1, lease.deadlineMs - wallMs) : lease.ttlMs;
     const seconds = Math.ceil(ttlMs / 1_000);
     const writer = new Writer(new Uint8Array(1 + bigSize(number) + numberSize(seconds)));
     writer.byte(0x08);
@@ -134,26 +130,19 @@ function longBytes(value: bigint): Uint8Array {
   return bytes;
 }
 
-/** A record to encode directly as `KeyValue`, which is cheaper than building a pair first. */
-
-interface NamedRecord extends KvRecord {
-  /** The lease ID that etcd clients use, if it differs from the native ID. */
-  readonly leaseAlias?: bigint;
-}
-
-function keyValueSize(key: string, record: NamedRecord): number {
+function keyValueSize(key: string, record: KvRecord): number {
   const valueBytes = record.to - record.from;
   return (
     nestedSize(key.length) +
     numberSize(record.createRevision) +
     numberSize(record.modRevision) +
     numberSize(record.version) +
-    (valueBytes === 0 ? 0 : nestedSize(valueBytes)) +
-    leaseSize(record)
+    (valueBytes === 0 ? 0 : nestedSize(valueBytes))
   );
 }
 
-function writeKeyValue(writer: Writer, key: string, record: NamedRecord): void {
+/** Encodes a `KeyValue` up to its lease, which is cheaper than building a pair first. */
+function writeKeyValue(writer: Writer, key: string, record: KvRecord): void {
   beginNested(writer, 0x0a, key.length);
   for (let i = 0; i < key.length; i++) writer.byte(key.charCodeAt(i));
   writeNumber(writer, 0x10, record.createRevision);
@@ -163,7 +152,6 @@ function writeKeyValue(writer: Writer, key: string, record: NamedRecord): void {
     beginNested(writer, 0x2a, record.to - record.from);
     writer.raw(recordValue(record));
   }
-  writeLease(writer, record);
 }
 
 /**

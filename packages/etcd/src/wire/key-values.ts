@@ -67,7 +67,7 @@ export function writePair(writer: Writer, pair: EtcdPair): void {
 }
 
 /** A pair's lease ID and alias. */
-type NamedLease = Pick<EtcdPair, "lease" | "leaseAlias">;
+export type NamedLease = Pick<EtcdPair, "lease" | "leaseAlias">;
 
 export function leaseSize({ lease, leaseAlias }: NamedLease): number {
   if (leaseAlias === undefined) return numberSize(lease);

@@ -1,6 +1,7 @@
 import { BTree } from "../btree.js";
 import { numberKey } from "../pages/bytes.js";
 import type { Tree } from "../pages/tree.js";
+import type { TreeReader } from "../pages/tree-reader.js";
 import { ENDED_ALIASES_MAX } from "./bounds.js";
 import { aliasHalves, putNumbers, removeCell } from "./lease-trees.js";
 
@@ -71,6 +72,12 @@ export class LeaseAliases {
     }
   }
 
+  /** Returns an immutable view of the live leases' IDs, in the order of their unsigned aliases. */
+  liveView(): () => Iterable<number> {
+    const tree = this.#ids.frozen();
+    return () => idsIn(tree);
+  }
+
   /** Returns an immutable view of the ended leases. */
   view(): () => Iterable<EndedLease> {
     const tree = this.#ended.clone();
@@ -81,6 +88,10 @@ export class LeaseAliases {
     this.#ended.delete(ended);
     this.#endedById.delete(ended.id);
   }
+}
+
+function* idsIn(tree: TreeReader): Generator<number, void> {
+  for (const cell of tree.cellsFrom("")) yield cell.varint();
 }
 
 function compareEnded(a: Omit<EndedLease, "alias">, b: Omit<EndedLease, "alias">): number {

@@ -18,6 +18,7 @@ import {
   findLease,
   LeaseKeys,
   leasesFrom,
+  leasesWithIds,
   putLease,
   removeCell,
 } from "./lease-trees.js";
@@ -35,6 +36,8 @@ export interface LeaseView {
   readonly clock: LeaseClock;
   /** All leases in ID order, including implicit ones. */
   leases(): Iterable<Lease>;
+  /** The leases that have an alias, in the order of their aliases as unsigned numbers. */
+  aliasedLeases?(): Iterable<Lease>;
   /** Ended leases that had an alias and that events may still refer to. */
   endedLeases?(): Iterable<EndedLease>;
   /** Returns a live lease's alias, if it has one. */
@@ -307,10 +310,12 @@ export class LeaseTable {
   /** Returns an immutable view of the leases. */
   view(): LeaseView {
     const tree = this.#byId.frozen();
+    const aliasedIds = this.aliases.liveView();
     const endedLeases = this.aliases.view();
     return {
       clock: { nowMs: this.#nowMs, ownLeases: this.#ownLeases },
       leases: () => leasesFrom(tree, 0),
+      aliasedLeases: () => leasesWithIds(tree, aliasedIds()),
       endedLeases,
       aliasOf: (id) => findLease(tree, id)?.alias,
       get: (id) => findLease(tree, id),

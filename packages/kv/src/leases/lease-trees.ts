@@ -56,6 +56,15 @@ export function* leasesFrom(tree: TreeReader, fromId: number): Generator<Lease, 
   for (const cell of tree.cellsFrom(numberKey(fromId))) yield leaseIn(cell);
 }
 
+/** Yields the leases with these IDs, which must exist. */
+export function* leasesWithIds(tree: TreeReader, ids: Iterable<number>): Generator<Lease, void> {
+  for (const id of ids) {
+    const lease = findLease(tree, id);
+    invariant(lease !== undefined, () => `lease ${id} does not exist`);
+    yield lease;
+  }
+}
+
 export function leaseIn(cell: Cell): Lease {
   const id = numberAt(cell.bytes, cell.keyFrom);
   const flags = cell.varint();
