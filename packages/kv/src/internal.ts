@@ -20,5 +20,6 @@ export { CheckpointLosses } from "./salvage/checkpoint-losses.js";
 export { ReplayGuard } from "./salvage/replay-guard.js";
 export { StoreSalvage } from "./salvage/store-salvage.js";
 export { StoredRoot } from "./salvage/stored-root.js";
+export { ExportRestoration } from "./snapshot/export-restoration.js";
 export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";
 export type { IndexedState } from "./store-state.js";

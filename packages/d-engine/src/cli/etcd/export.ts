@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { etcdSnapshotPieces } from "@d-engine/etcd";
 import {
-  loadStore,
+  loadForExport,
   temporaryDirectoryName,
   withScratchPages,
   writeNewFile,
@@ -18,18 +18,11 @@ export async function exportToEtcd(
 ): Promise<ExitCode> {
   const directory = await temporaryDirectoryName(`${file}.scratch`);
   const { bytes, revision, keys, leases } = await withScratchPages(directory, async (scratch) => {
-    const { machine } = await withAdmin(options, (admin) =>
-      loadStore(admin.downloadSnapshot(), scratch),
+    const { view, leases } = await withAdmin(options, (admin) =>
+      loadForExport(admin.downloadSnapshot(), scratch),
     );
-    const { size } = await writeNewFile(file, etcdSnapshotPieces(machine.view()), (path) =>
-      stat(path),
-    );
-    return {
-      bytes: size,
-      revision: machine.revision,
-      keys: machine.keys,
-      leases: machine.leaseCount,
-    };
+    const { size } = await writeNewFile(file, etcdSnapshotPieces(view), (path) => stat(path));
+    return { bytes: size, revision: view.revision, keys: view.keys, leases };
   });
   if (options.json) io.out(`${JSON.stringify({ file, bytes, revision, keys, leases })}\n`);
   else io.out(`ok, ${file}: ${keys} keys and ${leases} leases, at revision ${revision}\n`);

@@ -1,0 +1,37 @@
+import { EngineError, type LogIndex, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
+import type { KvView } from "@d-engine/kv";
+import { ExportRestoration } from "@d-engine/kv/internal";
+import { Spiller } from "@d-engine/node/internal";
+import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+
+export interface ExportedStore {
+  /** Has keys, leases and users, but no history or sessions. */
+  readonly view: KvView;
+  readonly leases: number;
+}
+
+/**
+ * Loads the current state of a snapshot into `scratch`, which must stay open while the view is used.
+ *
+ * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`
+ */
+export async function loadForExport(
+  pieces: SnapshotPieces,
+  scratch: PageStore,
+): Promise<ExportedStore> {
+  const restoration = new ExportRestoration(scratch);
+  const { changedPages } = restoration;
+  // Pages are appended, so every file keeps some that are in use.
+  const spiller = new Spiller(scratch, { needs: () => true }, true);
+  let lastApplied: LogIndex | undefined;
+  for await (const { meta, records } of readSnapshot(pieces)) {
+    lastApplied = meta.lastIncluded.index;
+    for (const record of records) {
+      if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
+    }
+    if (spiller.isDue(changedPages)) await spiller.spill(changedPages);
+  }
+  if (lastApplied === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
+  return { view: restoration.finish(lastApplied), leases: restoration.leaseCount };
+}
