@@ -25,7 +25,7 @@ export async function loadForExport(
   // Pages are appended, so every file keeps some that are in use.
   const spiller = new Spiller(scratch, { needs: () => true }, true);
   let lastApplied: LogIndex | undefined;
-  for await (const { meta, records } of readSnapshot(pieces)) {
+  for await (const { meta, records } of readSnapshot(inSmallPieces(pieces))) {
     lastApplied = meta.lastIncluded.index;
     for (const record of records) {
       if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
@@ -34,4 +34,15 @@ export async function loadForExport(
   }
   if (lastApplied === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
   return { view: restoration.finish(lastApplied), leases: restoration.leaseCount };
+}
+
+/** The records of a larger piece outlive V8's young generation, which costs up to 90 MB. */
+const smallPieceBytes = 16 * 1024;
+
+async function* inSmallPieces(pieces: SnapshotPieces): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    for (let at = 0; at < piece.length; at += smallPieceBytes) {
+      yield piece.subarray(at, at + smallPieceBytes);
+    }
+  }
 }
