@@ -63,7 +63,7 @@ export class ExportRestoration {
     const store = new KvStore({
       forest: this.#forest,
       revision: this.#revision,
-      history: new History(this.#forest.trees.events, withoutHistory(this.#revision)),
+      history: new History(this.#forest, withoutHistory(this.#revision)),
       leases: this.#leases,
       ...(this.#auth !== undefined && { auth: this.#auth }),
     });
