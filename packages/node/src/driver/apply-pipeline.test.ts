@@ -19,10 +19,34 @@ describe("ApplyPipeline", () => {
     const pipeline = pipelineOver(machine, clock, 10, () => slices.push(clock.nowMs()));
     const startMs = clock.nowMs();
     pipeline.push(entries(1, 40));
-    expect(slices.map((atMs) => atMs - startMs)).toEqual([24]);
+    expect(slices.map((atMs) => atMs - startMs)).toEqual([8]);
     await clock.advance(1_000);
     expect(machine.lastApplied).toBe(40);
-    expect(slices.length).toBe(7);
+  });
+
+  it("uses its whole time slice only while other work keeps the event loop busy", async () => {
+    const clock = new VirtualClock();
+    const machine = slowMachine(clock, 1);
+    const pipeline = pipelineOver(machine, clock, 10, () => undefined);
+    pipeline.push(entries(1, 100));
+    expect(machine.lastApplied).toBe(6);
+    await clock.turn();
+    expect(machine.lastApplied).toBe(12);
+    clock.stall(50);
+    await clock.turn();
+    expect(machine.lastApplied).toBe(26);
+  });
+
+  it("ends a short slice after half a mebibyte of commands", async () => {
+    const clock = new VirtualClock();
+    const machine = slowMachine(clock, 0);
+    const pipeline = pipelineOver(machine, clock, 10, () => undefined);
+    const payload = { kind: "command", command: new Uint8Array(200_000) } as const;
+    pipeline.push(entries(1, 20).map((entry) => ({ ...entry, payload })));
+    expect(machine.lastApplied).toBe(3);
+    clock.stall(50);
+    await clock.turn();
+    expect(machine.lastApplied).toBe(20);
   });
 });
 
@@ -47,7 +71,7 @@ function slowMachine(clock: VirtualClock, entryMs: number) {
   const machine = {
     lastApplied: 0 as LogIndex,
     validate: () => undefined,
-    apply: () => undefined,
+    apply: (index: LogIndex) => machine.skip(index),
     skip: (index: LogIndex) => {
       machine.lastApplied = index;
       clock.stall(entryMs);

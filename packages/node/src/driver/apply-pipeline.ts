@@ -9,10 +9,8 @@ import {
 import { Fifo } from "./fifo.js";
 import type { AppliedConfiguration } from "./membership/applied-configuration.js";
 
-/**
- * Why an apply loop ended: the queue is empty, more entries remain, or a multi-part entry finished.
- */
-type StretchEnd = "all" | "more" | "long entry";
+/** Why an apply loop ended. Only after "more" may the slice continue. */
+type StretchEnd = "all" | "more" | "long entry" | "many bytes";
 
 export interface ApplyPipelineSetup<Result> {
   readonly stateMachine: StateMachine<Result>;
@@ -41,6 +39,9 @@ export interface ApplyPipelineSetup<Result> {
  * entry is split too, if the state machine applies it incrementally. The slice ends when such an
  * entry finishes, so that waiting reads run before the next entry starts.
  *
+ * The callers that a slice resumes prepare their next writes in the same event-loop iteration, and
+ * that often takes longer than the slice. So slices are short, unless other work keeps the loop busy.
+ *
  * The queue is bounded because its entries are also held in the core's size-limited cache.
  */
 export class ApplyPipeline<Result> {
@@ -52,6 +53,8 @@ export class ApplyPipeline<Result> {
   #sliceScheduled = false;
   #stopped = false;
   #slices = 0;
+  /** The bytes of commands that the current slice may still apply. */
+  #bytesLeft = 0;
 
   constructor(setup: ApplyPipelineSetup<Result>) {
     this.#setup = setup;
@@ -74,7 +77,7 @@ export class ApplyPipeline<Result> {
   push(entries: readonly Entry[]): void {
     if (this.#stopped) return;
     this.#runs.push(entries);
-    if (!this.#sliceScheduled) this.#runSlice();
+    if (!this.#sliceScheduled) this.#runSlice(0);
   }
 
   /** Continues after `isHeld` was true. */
@@ -94,11 +97,14 @@ export class ApplyPipeline<Result> {
     this.#stopped = true;
   }
 
-  #runSlice(): void {
+  /** `waitedMs` is how long the slice has waited for its turn. */
+  #runSlice(waitedMs: number): void {
     const { stateMachine, clock, sliceMs, onSlice, onWorked, onError, isHeld } = this.#setup;
     if (isHeld?.()) return;
     const startMs = clock.nowMs();
-    const endMs = startMs + sliceMs;
+    const isLoopBusy = waitedMs > busyLoopMs;
+    const endMs = startMs + (isLoopBusy ? sliceMs : sliceMs * shortSlice.share);
+    this.#bytesLeft = isLoopBusy ? Number.POSITIVE_INFINITY : shortSlice.bytes;
     const before = stateMachine.lastApplied;
     try {
       let end: StretchEnd;
@@ -137,6 +143,8 @@ export class ApplyPipeline<Result> {
       }
       onEntry(entry, result);
       if (wasLong) return "long entry";
+      if (entry.payload.kind === "command") this.#bytesLeft -= entry.payload.command.length;
+      if (this.#bytesLeft <= 0) return "many bytes";
     }
     return this.#runs.length === 0 ? "all" : "more";
   }
@@ -153,9 +161,11 @@ export class ApplyPipeline<Result> {
   #scheduleSlice(): void {
     this.#sliceScheduled = true;
     this.#slices += 1;
-    this.#setup.clock.defer(() => {
+    const { clock } = this.#setup;
+    const scheduledMs = clock.nowMs();
+    clock.defer(() => {
       this.#sliceScheduled = false;
-      if (!this.#stopped) this.#runSlice();
+      if (!this.#stopped) this.#runSlice(clock.nowMs() - scheduledMs);
     });
   }
 }
@@ -199,3 +209,8 @@ export function applyPart<Result>(
  */
 const stretchEntriesMin = 2;
 const stretchEntriesMax = 64;
+
+/** The limits of a short slice: its share of `sliceMs`, and the size of its commands. */
+const shortSlice = { share: 0.4, bytes: 512 * 1024 };
+/** If a slice waits this long, shorter ones would cost throughput and not improve latency. */
+const busyLoopMs = 30;
