@@ -40,6 +40,17 @@ describe.skipIf(process.platform === "win32")(
       expect(sizes()).toEqual(expect.arrayContaining(before));
     });
 
+    it("removes the snapshot that it has written for a backup", async () => {
+      const dataDir = scratchFolder();
+      const owner = await EmbeddedEngine.start(dataDir);
+      await owner.client().put("k", "v");
+      await owner.close();
+      const args = ["snapshot", "save", `${scratchFolder()}/backup`, "--data-dir", dataDir];
+      expect(await runCli(args, capture().io)).toBe(0);
+      const names = Object.keys(filesIn(dataDir));
+      expect(names.filter((name) => name.includes("snapshot-"))).toEqual([]);
+    });
+
     it("never takes a snapshot or purges the log, however long the log is", async () => {
       const dataDir = scratchFolder();
       await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();

@@ -29,6 +29,7 @@ export class Checkpoints {
   readonly checkpointer: Checkpointer;
   readonly #setup: CheckpointsSetup;
   readonly #scrubber: PageScrubber;
+  readonly #foundSnapshots: boolean;
   #snapshotUsedMs: number;
   #convertMs = Number.NEGATIVE_INFINITY;
   #hasWaited = false;
@@ -41,6 +42,7 @@ export class Checkpoints {
     this.#setup = setup;
     this.checkpointer = new Checkpointer(setup);
     this.#scrubber = new PageScrubber({ ...setup, intervalMs: options.verifyIntervalMs });
+    this.#foundSnapshots = snapshots.newest !== undefined;
     // A snapshot that the state was loaded from has served its purpose.
     const wasLoaded = pages.newest === undefined || this.#isAhead(snapshots);
     this.#snapshotUsedMs = wasLoaded ? Number.NEGATIVE_INFINITY : clock.nowMs();
@@ -119,6 +121,11 @@ export class Checkpoints {
     this.#scrubber.reset();
     await this.#chore;
     await this.checkpointer.close(isClean);
+    // A temporary host keeps the snapshots that it found, but must not leave a copy with each backup.
+    const { snapshots, skipsMaintenance } = this.#setup;
+    if (!isClean || !skipsMaintenance || this.#foundSnapshots || !this.isInEffect) return;
+    this.#startChore(snapshots.removeUpTo?.(this.index));
+    await this.#chore;
   }
 
   #isAhead({ newest }: SnapshotStore): boolean {
