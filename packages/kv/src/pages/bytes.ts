@@ -1,3 +1,7 @@
+import { getUint32, putUint32 } from "@d-engine/core/internal";
+
+export { getUint32, putUint32 };
+
 /** Writes a varint of up to 53 bits, and returns the offset after it. */
 export function putVarint(bytes: Uint8Array, offset: number, value: number): number {
   let at = offset;
@@ -6,20 +10,6 @@ export function putVarint(bytes: Uint8Array, offset: number, value: number): num
   for (; rest > 0x7f; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;
   bytes[at] = rest;
   return at + 1;
-}
-
-/** Writes a little-endian number of 32 bits. */
-export function putUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
-
-export function getUint32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
 }
 
 /** Writes a little-endian number of 40 bits. */

@@ -1,19 +1,9 @@
 import { InvariantViolation } from "@d-engine/core";
+import { getUint32, putUint32 } from "@d-engine/core/internal";
+
+export { getUint32, putUint32 };
 
 const twoPow32 = 0x1_0000_0000;
-
-export function putUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
-
-export function getUint32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
-}
 
 /** Writes an integer from 0 to 2^53 - 1 as a 64-bit field. */
 export function putUint64(bytes: Uint8Array, at: number, value: number): void {
