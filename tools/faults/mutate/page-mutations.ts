@@ -149,4 +149,12 @@ export const pageMutations: readonly Mutation[] = [
     replace: "",
     tests: ["packages/kv/src/history/event-links.test.ts"],
   },
+  {
+    name: "links-forgotten-at-start",
+    breaks: "an event keeps its value after a restart",
+    file: "packages/kv/src/history/event-log.ts",
+    find: "this.#linkedRevision = this.#last.revision;",
+    replace: "this.#linkedRevision = 0;",
+    tests: ["packages/kv/src/history/event-links.test.ts"],
+  },
 ];

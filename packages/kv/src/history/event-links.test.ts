@@ -40,13 +40,15 @@ class Run {
   write(draw: (below: number) => number): Change[] {
     const { store } = this.paged;
     const revision = store.revision + 1;
-    const [length, oldShare] = [1 + draw(20), draw(4)];
-    const drawKey = () => (draw(3) < oldShare ? Math.max(0, this.#next - draw(60)) : this.#next++);
+    const [length, oldShare] = [1 + draw(30), Math.max(0, draw(6) - 2)];
+    const drawNew = () => (draw(12) === 0 ? 9_999 - this.#next++ : this.#next++);
+    const drawKey = () => (draw(3) < oldShare ? Math.max(0, this.#next - draw(60)) : drawNew());
     const made = [...new Set(Array.from({ length }, drawKey))].map((at) => {
       const key = name(at);
       const previous = this.#values.get(key);
       const isDelete = previous !== undefined && draw(2) === 0;
-      const value = isDelete ? undefined : `${revision} ${at}`.padEnd(20 + draw(90), ".");
+      const valueBytes = draw(30) === 0 ? 20 + 90 * draw(2) : 32 + draw(69);
+      const value = isDelete ? undefined : `${revision} ${at}`.padEnd(valueBytes, ".");
       if (value === undefined) store.remove(key);
       else store.set(key, bytes(value), 0, value.length);
       this.#values.set(key, value);

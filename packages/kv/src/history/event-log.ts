@@ -31,6 +31,10 @@ export class EventLog implements EventTrees {
     isLink: false,
   };
   #lastKey = "";
+  /** The number of the latest changes in a row that could have had a link. */
+  #run = 0;
+  /** No later revision has a link. */
+  #linkedRevision = 0;
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
@@ -49,6 +53,7 @@ export class EventLog implements EventTrees {
   restore(next: () => number): void {
     this.dropped = next();
     Object.assign(this.#last, { revision: next(), index: next(), bytesBefore: next() });
+    this.#linkedRevision = this.#last.revision;
   }
 
   get end(): LogPosition {
@@ -79,9 +84,10 @@ export class EventLog implements EventTrees {
   ): void {
     const last = this.#last;
     const isSorted = revision !== last.revision || (last.isSorted && key > this.#lastKey);
+    this.#run = record !== undefined && mayBeLinked(record) ? this.#run + 1 : 0;
     // A key in a random place costs a page anyway, and its link would cost a read.
-    const isLink =
-      isSorted && record !== undefined && mayBeLinked(record) && this.records.followsLastInsert;
+    const isLink = isSorted && this.#run >= linkedRunMin && this.records.followsLastInsert;
+    if (isLink) this.#linkedRevision = revision;
     this.#lastKey = key;
     this.#begin(revision, isSorted, isLink);
     this.#append(this.records.key, record, previous);
@@ -89,6 +95,7 @@ export class EventLog implements EventTrees {
 
   /** Points the link of `key` at `revision`, if there is one, to the event that is added next. */
   redirectLink(revision: number, key: string): void {
+    if (revision > this.#linkedRevision) return;
     const { events } = this;
     const { cursor } = events;
     // Only the sorted start of a revision has links.
@@ -236,6 +243,9 @@ export function mayBeLinked({ version, from, to }: RecordParts): boolean {
  * format: raising it would leave stored links without a target.
  */
 const linkedBytesMin = 32;
+
+/** Only a bulk load gets links. Jobs and locks are replaced soon, and would pay for the search. */
+const linkedRunMin = 8;
 
 /** Called with the key and revision of each put. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;
