@@ -84,4 +84,11 @@ export function putRecord(tree: Tree, record: RecordParts): void {
   tree.finish();
 }
 
+/** Adds a record whose key is after all others. */
+export function appendRecord(tree: Tree, key: string, record: RecordParts): void {
+  tree.seekEnd();
+  tree.key.set(key);
+  putRecord(tree, record);
+}
+
 const parts = new RecordParts();

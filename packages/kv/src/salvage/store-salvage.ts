@@ -9,7 +9,7 @@ import { Forest } from "../pages/forest.js";
 import { Pager } from "../pages/pager.js";
 import { lowestByte } from "../prefix-range.js";
 import { RecordParts } from "../records/record-parts.js";
-import { putRecord } from "../records/tree-records.js";
+import { appendRecord } from "../records/tree-records.js";
 import { CheckpointRoot } from "../snapshot/checkpoint-root.js";
 import { withoutHistory } from "../snapshot/store-codec.js";
 import type { CheckpointLosses } from "./checkpoint-losses.js";
@@ -73,9 +73,7 @@ export class StoreSalvage {
         large === undefined ? bytes.subarray(from, to) : readIntact(this.#source, large);
       if (value !== undefined && !this.#losses.isLeaseLost(lease)) {
         const { key } = cell;
-        trees.records.seekEnd();
-        trees.records.key.set(key);
-        putRecord(trees.records, parts.setValue(space, value, 0, value.length, true));
+        appendRecord(trees.records, key, parts.setValue(space, value, 0, value.length, true));
         this.#bytes += key.length + value.length;
         this.#keyBytes += key.length;
         if (lease !== 0) this.#leases.bind(lease, key);

@@ -10,7 +10,7 @@ import { putLease } from "../leases/lease-trees.js";
 import { Forest } from "../pages/forest.js";
 import { Pager } from "../pages/pager.js";
 import { RecordParts } from "../records/record-parts.js";
-import { putRecord } from "../records/tree-records.js";
+import { appendRecord } from "../records/tree-records.js";
 import { type StoredRecord, withoutHistory } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
 
@@ -73,10 +73,9 @@ export class ExportRestoration {
   #addRecord(key: string, record: StoredRecord): void {
     const { value } = record;
     const { space, trees } = this.#forest;
-    trees.records.seekEnd();
-    trees.records.key.set(key);
-    putRecord(
+    appendRecord(
       trees.records,
+      key,
       this.#parts.setNumbers(record).setValue(space, value, 0, value.length, false),
     );
   }

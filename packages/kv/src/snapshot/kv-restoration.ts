@@ -12,7 +12,7 @@ import { LeaseRestoration } from "../leases/lease-restoration.js";
 import { Forest } from "../pages/forest.js";
 import type { Pager } from "../pages/pager.js";
 import { RecordParts } from "../records/record-parts.js";
-import { putRecord } from "../records/tree-records.js";
+import { appendRecord } from "../records/tree-records.js";
 import { HistoryRestoration } from "./history-restoration.js";
 import type { StoredRecord } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
@@ -101,10 +101,9 @@ export class KvRestoration implements StateRestoration {
   #addRecord(key: string, record: StoredRecord): void {
     const { value } = record;
     const { space, trees } = this.#forest;
-    trees.records.seekEnd();
-    trees.records.key.set(key);
-    putRecord(
+    appendRecord(
       trees.records,
+      key,
       this.#parts.setNumbers(record).setValue(space, value, 0, value.length, false),
     );
     this.#bytes += key.length + value.length;

@@ -22,6 +22,7 @@ describe("ApplyPipeline", () => {
     expect(slices.map((atMs) => atMs - startMs)).toEqual([8]);
     await clock.advance(1_000);
     expect(machine.lastApplied).toBe(40);
+    expect(slices.length).toBe(20);
   });
 
   it("uses its whole time slice only while other work keeps the event loop busy", async () => {
