@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { type EngineClient, isEngineError } from "d-engine/client";
 import { pageFilesOf, smallCacheArgs } from "../page-files.js";
 import { DiskBed, until } from "./disk-bed.js";
@@ -20,10 +20,25 @@ async function readAll(client: EngineClient, keys: number, bytes: number): Promi
   }
 }
 
+/** Counts the log segments that a process has open. Opening one is the last step of preparing it. */
+function openSegments(pid: number): number {
+  const isSegment = (descriptor: string): boolean => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${descriptor}`).endsWith(".log");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return false; // closed meanwhile
+      throw error;
+    }
+  };
+  return readdirSync(`/proc/${pid}/fd`).filter(isSegment).length;
+}
+
 /** Nothing depends on a checkpoint yet, so the node must keep running and take another one. */
 async function checkpointFails(calls: string): Promise<string> {
-  // So little is written that the log stays in its segment, and makes none of these calls.
   await using bed = await DiskBed.start({ nodes: 1, args: ["--snapshot-entries", "50"] });
+  // The log makes the same calls while it prepares its next segment, and a failure there rightly
+  // stops the node. Afterwards it makes none, because too little is written to fill a segment.
+  await until("the next log segment", () => openSegments(bed.cluster.process(1)!.pid) === 2);
   await using client = await bed.connect();
   const count = (outcome: string) =>
     bed.metric(1, "d_engine_checkpoints_total", `outcome="${outcome}"`);
