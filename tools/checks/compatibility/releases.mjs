@@ -46,6 +46,8 @@ export const RELEASES = [
  */
 export const FORMAT_CHANGES = [
   { version: "format-2", commit: "35521845", formats: { log: 1, directory: 2, snapshot: 1 } },
+  // Adds links to the history of format 2.
+  { version: "format-2-links", commit: "7ff30285", formats: { log: 1, directory: 2, snapshot: 1 } },
 ];
 
 /** The versions of all releases, oldest first. */

@@ -60,6 +60,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "encrypted-backup": { since: "0.3.0", write: encryptedBackup },
   "page-files": { since: "0.4.0", write: pageFiles },
   "page-files-with-jobs": { since: "0.4.0", write: pageFilesWithJobs },
+  "linked-history": { since: "0.4.0", write: linkedHistory },
 };
 
 async function oneNode(
@@ -270,6 +271,33 @@ async function pageFilesWithJobs(context: ScenarioContext): Promise<Written> {
   await engine.close();
   removeSnapshots(dataDir);
   return written;
+}
+
+/**
+ * A bulk load, whose events link to their values instead of storing them. Some links lead to the
+ * current record, and some to the later event that replaced or deleted it.
+ */
+async function linkedHistory({ released, folder, addresses }: ScenarioContext): Promise<Written> {
+  const dataDir = join(folder, "1");
+  const config = { ...SMALL, dataDir, listen: addresses[0], logTailBytes: 0 };
+  const [engine] = await startNodes(released.engine, [config]);
+  const client = engine!.client();
+  const put = (at: number) =>
+    ({ kind: "put", key: `bulk/${at}`, value: `${at} `.repeat(12) }) as const;
+  for (let at = 10; at < 30; at++) await client.put(put(at).key, put(at).value);
+  const batch = Array.from({ length: 20 }, (_, at) => put(30 + at));
+  await client
+    .txn()
+    .then(...batch)
+    .commit();
+  await client.delete("bulk/25");
+  await client.delete("bulk/45");
+  await client.put("bulk/22", "rewritten");
+  await client.put("bulk/42", "rewritten");
+  await engine!.admin.saveSnapshot();
+  await engine!.close();
+  removeSnapshots(dataDir);
+  return { directories: [dataDir] };
 }
 
 /** `saveSnapshot` also takes a checkpoint. The node would remove the snapshot a minute later. */
