@@ -35,6 +35,8 @@ export class EventLog implements EventTrees {
   #run = 0;
   /** No later revision has a link. */
   #linkedRevision = 0;
+  /** The ordinal after the link that was redirected last. It only speeds up the next search. */
+  #nextLink = 0;
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
@@ -101,12 +103,14 @@ export class EventLog implements EventTrees {
     // Only the sorted start of a revision has links.
     let low = events.rank(numberKey(revision));
     let high = events.rank(numberKey(revision + 1));
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
+    // A range delete visits the links in order, so the first guess is usually right.
+    for (let middle = this.#nextLink - this.dropped; low < high; ) {
+      if (middle < low || middle >= high) middle = Math.floor((low + high) / 2);
       cursor.seekRank(events.root, middle);
       const found = cell.open(cursor).isSorted ? cell.key : undefined;
       if (found === key) {
         if (!cell.isLink) return;
+        this.#nextLink = this.dropped + middle + 1;
         events.own();
         cell.open(cursor).setDistance(events.size - middle);
         return;
