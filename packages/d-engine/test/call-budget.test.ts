@@ -7,8 +7,8 @@ import { ended } from "./shared-processes.js";
 
 /**
  * The most calls of our own functions that one operation of a guest may cost. Applications rarely
- * run this code often enough for V8 to optimize it, so its time follows this number. Unlike time,
- * the number does not depend on the machine's load.
+ * run this code often enough for V8 to optimize it, so its time follows this number. The processes'
+ * clocks and timers stand still, so the number does not depend on the machine's load.
  */
 const budgets = [
   { operation: "get", guest: 105, host: 130 },
@@ -51,6 +51,7 @@ beforeAll(async () => {
   guest = start();
   await answerOf(guest);
   await ask(guest, "put", 1);
+  for (const child of [guest, host]) await ask(child, "stopTime");
 });
 
 afterAll(async () => {
@@ -58,7 +59,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Takes each script's lowest count, which leaves out first calls and the work of timers. */
+/** Takes each script's lowest count, which leaves out the work that only first calls do. */
 async function expectWithin(budget: number, child: ChildProcess, counted: readonly Calls[]) {
   const scripts = Object.keys(counted[0]!).map((id) => {
     const least = Math.min(...counted.map((calls) => calls[id] ?? 0));

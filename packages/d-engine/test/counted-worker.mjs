@@ -1,6 +1,7 @@
 // A test process that shares the directory in its argument and counts its own JavaScript calls. It
 // answers each message `[command, argument]` of call-budget.test.ts.
 import { Session } from "node:inspector/promises";
+import { stopTime } from "./stoppable-time.mjs";
 
 const inspector = new Session();
 inspector.connect();
@@ -12,9 +13,7 @@ const { SharedEngine } = await import("../../../lib/index.cjs");
 const { withLock } = await import("../../../lib/coordination.cjs");
 const { queue } = await import("../../../lib/jobs.cjs");
 
-// A busy node ticks ten times per heartbeat, which would make slow operations count more.
-const rareTicks = { heartbeatIntervalMs: 2_500, electionTimeoutMs: 10_000 };
-const engine = await SharedEngine.start({ dataDir: process.argv[2], ...rareTicks });
+const engine = await SharedEngine.start({ dataDir: process.argv[2] });
 const client = engine.client();
 const jobs = queue(client, "counted");
 const lib = new URL("../../../lib/", import.meta.url).href;
@@ -39,6 +38,7 @@ const commands = {
     });
     await worker.close();
   },
+  stopTime,
   takeCalls,
   nameScripts,
 };

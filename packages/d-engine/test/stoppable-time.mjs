@@ -1,0 +1,32 @@
+// Replaces this process's clocks and timers with ones that can be stopped. The engine captures them
+// when it loads, so import this module first.
+
+let isStopped = false;
+const stoppers = [];
+
+for (const [owner, name] of [
+  [performance, "now"],
+  [Date, "now"],
+  [process.hrtime, "bigint"],
+]) {
+  const read = owner[name].bind(owner);
+  let stoppedAt;
+  owner[name] = () => stoppedAt ?? read();
+  stoppers.push(() => {
+    stoppedAt = read();
+  });
+}
+
+for (const name of ["setTimeout", "setInterval"]) {
+  const start = globalThis[name];
+  globalThis[name] = (callback, delayMs, ...args) =>
+    start(() => {
+      if (!isStopped || delayMs <= 0) callback(...args);
+    }, delayMs);
+}
+
+/** From now on the clocks stand still, and only timers without a delay fire. */
+export function stopTime() {
+  isStopped = true;
+  for (const stop of stoppers) stop();
+}
