@@ -44,11 +44,16 @@ export class NodeTransport implements ClientTransport {
     request: TransportRequestOf<Method>,
     { timeoutMs, signal }: TransportCallOptions,
   ): Promise<TransportAnswer<Method>> {
-    return new Promise<Answer>((resolve) => {
+    return new Promise<Answer>((settle) => {
+      const resolve = (answer: Answer): void => {
+        signal?.removeEventListener("abort", onAbort);
+        settle(answer);
+      };
+      const onAbort = (): void => fail("aborted");
       const fail = (kind: "deadline" | "aborted"): void =>
         resolve({ kind: "failed", failure: { kind, message: `${address}: ${kind}` } });
       this.#clock.setTimer(timeoutMs, () => fail("deadline"));
-      signal?.addEventListener("abort", () => fail("aborted"), { once: true });
+      signal?.addEventListener("abort", onAbort);
       // One millisecond of latency each way.
       this.#clock.setTimer(1, () => void this.#serve(address, request, resolve));
     }) as Promise<TransportAnswer<Method>>;
