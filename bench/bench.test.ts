@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, "..");
 /** `npm run test:faults` builds it. */
 const main = join(root, "bench", "dist", "main.js");
 
-it("npm run bench with --quick runs the single-node and events scenarios in full, and cleans up", ({
+it("npm run bench with --quick runs the single-node, events and shared scenarios, and cleans up", ({
   skip,
 }) => {
   skipUntilRelease(skip);
@@ -20,7 +20,7 @@ it("npm run bench with --quick runs the single-node and events scenarios in full
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
     const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
-    const args = [main, "single-node", "events", "--quick"];
+    const args = [main, "single-node", "events", "shared", "--quick"];
     const { status, stderr } = spawnSync(
       process.execPath,
       [...args, "--dir", dir, "--json", json],
@@ -45,6 +45,8 @@ it("npm run bench with --quick runs the single-node and events scenarios in full
     expect(events).toMatchObject({ what: "events to 10 watchers of a key", subject: "client" });
     expect(events?.repetitions[0]?.perSecond).toBeGreaterThan(0);
     expect(others).toEqual([]);
+    const check = scenarios.shared?.measurements.find((one) => one.subject === "with the check");
+    expect(check?.repetitions[0]?.ms).toBeGreaterThan(0);
     expect(readdirSync(dir)).toEqual([]);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -69,11 +69,16 @@ async function measureCheck({
 }: ScenarioContext): Promise<readonly Measurement[]> {
   const host = sharedProcess("host");
   try {
-    await host.ask({ kind: "start", dataDir: join(folder, "check") });
+    const dataDir = join(folder, "check");
     const [checked, unchecked]: [{ ms: number }[], { ms: number }[]] = [[], []];
     for (let repetition = 1; repetition <= repetitions; repetition++) {
       progress(`log file check, ${repetition} of ${repetitions}`);
-      const { ms, uncheckedMs } = await host.ask({ kind: "check", durationMs, valueBytes });
+      const { ms, uncheckedMs } = await host.ask({
+        kind: "check",
+        dataDir,
+        durationMs,
+        valueBytes,
+      });
       checked.push({ ms });
       unchecked.push({ ms: uncheckedMs! });
     }

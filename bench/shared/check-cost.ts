@@ -1,5 +1,5 @@
+import { EmbeddedEngine } from "@d-engine/harness/workspace";
 import { FileLink } from "@d-engine/storage/internal";
-import type { EngineClient } from "d-engine/client";
 import { median } from "../judge/statistics.js";
 
 /** Median put durations, with and without the log file check. */
@@ -12,12 +12,16 @@ export interface CheckCost {
  * Measures the cost of checking, before every acknowledgment, that the log file still exists. The
  * check is toggled per put, because its cost is far smaller than the second-to-second variation in
  * disk latency. The toggle is random, because a write's cost depends on its offset within a page.
+ *
+ * This runs the workspace's build, because the package's copy of `FileLink` cannot be reached.
  */
 export async function measureCheckCost(
-  client: EngineClient,
+  dataDir: string,
   value: Uint8Array,
   durationMs: number,
 ): Promise<CheckCost> {
+  const engine = await EmbeddedEngine.start(dataDir);
+  const client = engine.client();
   const { checkQuickly } = FileLink.prototype;
   let skipped = 0;
   const skip = (): undefined => void skipped++;
@@ -34,6 +38,7 @@ export async function measureCheckCost(
     else checked.push(await timePut(checkQuickly));
   }
   FileLink.prototype.checkQuickly = checkQuickly;
+  await engine.stop();
   if (skipped < unchecked.length) throw new Error("a put bypassed the log file check under test");
   return { ms: median(checked), uncheckedMs: median(unchecked) };
 }

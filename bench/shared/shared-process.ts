@@ -5,7 +5,6 @@ import { connect, type EngineClient } from "d-engine/client";
 import { runAsLeader } from "d-engine/coordination";
 import { answerRequests } from "../asked-process.js";
 import { median } from "../judge/statistics.js";
-import { measureCheckCost } from "./check-cost.js";
 import type { SharedAnswer, SharedRequest } from "./shared-requests.js";
 
 const fillConcurrency = 200;
@@ -17,11 +16,15 @@ let client: EngineClient | undefined;
 let overNetwork: EngineClient | undefined;
 
 answerRequests<SharedRequest, SharedAnswer>(async (request) => {
-  const figures =
-    request.kind === "check"
-      ? await measureCheckCost(client!, new Uint8Array(request.valueBytes), request.durationMs)
-      : { ms: await execute(request) };
-  return { isHost: engine?.host?.isSelf === true, ...figures };
+  if (request.kind === "check") {
+    // It loads a second build of the engine, which would slow down the other measurements' starts.
+    const { measureCheckCost } = await import("./check-cost.js");
+    const { dataDir, valueBytes, durationMs } = request;
+    const cost = await measureCheckCost(dataDir, new Uint8Array(valueBytes), durationMs);
+    return { isHost: true, ...cost };
+  }
+  const ms = await execute(request);
+  return { isHost: engine?.host?.isSelf === true, ms };
 });
 
 async function execute(request: Exclude<SharedRequest, { kind: "check" }>): Promise<number> {

@@ -14,7 +14,12 @@ export type SharedRequest =
       readonly address?: string;
     }
   /** Times puts with and without the log file check. */
-  | { readonly kind: "check"; readonly durationMs: number; readonly valueBytes: number }
+  | {
+      readonly kind: "check";
+      readonly dataDir: string;
+      readonly durationMs: number;
+      readonly valueBytes: number;
+    }
   /** Responds once this process has become the elected leader. */
   | { readonly kind: "lead" };
 
