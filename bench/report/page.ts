@@ -39,11 +39,14 @@ export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult
     notes: [...section.notes, `${section.title}: measured ${whenOf(later)}.`],
   });
   const scenarios = Object.entries(later.scenarios).map(([name, one]) => [name, noted(one)]);
+  const stillFailed = Object.entries(earlier.failures).filter(
+    ([name]) => !(name in later.scenarios),
+  );
   return {
     ...earlier,
     isQuick: earlier.isQuick || later.isQuick,
     scenarios: { ...earlier.scenarios, ...Object.fromEntries(scenarios) },
-    failures: { ...earlier.failures, ...later.failures },
+    failures: { ...Object.fromEntries(stillFailed), ...later.failures },
     ...(later.jobs && { jobs: noted(later.jobs) }),
     ...(later.steps && { steps: noted(later.steps) }),
   };

@@ -114,6 +114,12 @@ describe("the benchmarks page", () => {
     ]);
   });
 
+  it("reports a failed scenario only until a later run has measured it", () => {
+    const earlier = { ...resultOf({}), failures: { cluster: "broken", client: "broken" } };
+    const page = pageOf(updatedBy(earlier, resultOf({ client: scenario })));
+    expect(page.match(/The scenario \w+ failed/g)).toEqual(["The scenario cluster failed"]);
+  });
+
   it("takes a section from a later run, and says so", () => {
     const later = resultOf({ client: { ...scenario, title: "Newer" } });
     const earlier = resultOf({ cluster: scenario, client: { ...scenario, title: "Older" } });
