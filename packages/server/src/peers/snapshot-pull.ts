@@ -45,8 +45,10 @@ export class PullRefused extends Error {
   }
 }
 
-/** A generous silence timeout, because the leader may have to create a snapshot first. */
+/** A transfer that has begun fails after this long without data. */
 const silenceMs = 60_000;
+/** The leader may first write its whole store to a file. Meanwhile pings detect a dead leader. */
+const creationMs = 3_600_000;
 
 /** Makes one StreamSnapshot call. On failure, keeps the received bytes for the next attempt. */
 export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
@@ -63,10 +65,14 @@ export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
     },
   });
   const cancel = (): void => reader.call.cancel();
-  const silence = realTime.setTimeout(cancel, silenceMs).unref();
+  let silence = realTime.setTimeout(cancel, creationMs).unref();
+  const onHeard = (): void => {
+    realTime.clearTimeout(silence);
+    silence = realTime.setTimeout(cancel, silenceMs).unref();
+  };
   signal?.addEventListener("abort", cancel, { once: true });
   try {
-    return await receive(reader, attempt, () => silence.refresh());
+    return await receive(reader, attempt, onHeard);
   } catch (error) {
     throw stranger === undefined ? error : new Error(stranger, { cause: error });
   } finally {

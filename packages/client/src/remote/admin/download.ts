@@ -9,8 +9,10 @@ import { errorOfFailure } from "../../routing/retrying-caller.js";
 import type { AdminCaller } from "./admin-caller.js";
 import { decodePiece, encodeSnapshotRequest, infoOf } from "./admin-messages.js";
 
-/** A download fails after this long without data, including the time to create the snapshot. */
+/** A download that has begun fails after this long without data. */
 const silenceMs = 120_000;
+/** The node sends nothing until it has written its whole store to a file. */
+const creationMsDefault = 3_600_000;
 
 /** A snapshot download in progress. */
 export interface Download {
@@ -31,14 +33,15 @@ export async function downloadFrom(
 ): Promise<Download> {
   const channel = await caller.connected(address, timeoutMs ?? silenceMs);
   const headers = await caller.headers(address, timeoutMs ?? silenceMs);
-  const messages = new SnapshotMessages(address, clock, signal);
+  const creationMs = timeoutMs ?? creationMsDefault;
+  const messages = new SnapshotMessages(address, clock, creationMs, signal);
   const path = pathOf(admin.AdminService.method.downloadSnapshot);
   const call = channel.open({ path, headers, timeoutMs }, messages);
   call.send(encodeSnapshotRequest(consistency === "eventual"));
   call.end();
   messages.from(call);
   try {
-    const first = await messages.next();
+    const first = await messages.next(creationMs);
     if (first === undefined) {
       throw new EngineError("INVALID_RESPONSE", `${address}: no snapshot was sent`);
     }
@@ -52,7 +55,7 @@ export async function downloadFrom(
 
 async function* dataOf(messages: SnapshotMessages): AsyncGenerator<Uint8Array, void> {
   for (;;) {
-    const message = await messages.next();
+    const message = await messages.next(silenceMs);
     if (message === undefined) return;
     yield decodePiece(message).data;
   }
@@ -66,10 +69,10 @@ class SnapshotMessages implements CallListener {
   #call: OpenCall | undefined;
   #isComplete = false;
 
-  constructor(address: string, clock: Clock, signal: AbortSignal | undefined) {
+  constructor(address: string, clock: Clock, creationMs: number, signal: AbortSignal | undefined) {
     this.#address = address;
     this.#clock = clock;
-    this.#stream = new InboundStream({ address, clock, timeoutMs: silenceMs, signal });
+    this.#stream = new InboundStream({ address, clock, timeoutMs: creationMs, signal });
   }
 
   from(call: OpenCall): void {
@@ -87,8 +90,8 @@ class SnapshotMessages implements CallListener {
   }
 
   /** Returns `undefined` after the last message. Throws if the call fails or stalls. */
-  async next(): Promise<Uint8Array | undefined> {
-    const silence = this.#clock.setTimer(silenceMs, () => this.#giveUp());
+  async next(waitMs: number): Promise<Uint8Array | undefined> {
+    const silence = this.#clock.setTimer(waitMs, () => this.#giveUp(waitMs));
     const event = await this.#stream.next();
     silence.cancel();
     if (event.kind === "received") return event.message;
@@ -100,8 +103,8 @@ class SnapshotMessages implements CallListener {
     this.#stream.cancel();
   }
 
-  #giveUp(): void {
-    const message = `${this.#address}: no snapshot data received for ${silenceMs} ms`;
+  #giveUp(waitMs: number): void {
+    const message = `${this.#address}: no snapshot data received for ${waitMs} ms`;
     this.#stream.ended({ kind: "lost", message });
     this.#call?.cancel();
   }
