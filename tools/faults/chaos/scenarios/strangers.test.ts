@@ -46,7 +46,9 @@ describe.concurrent("an impostor node", () => {
       await using client = connectLazily(test.addresses([leader]));
       await client.put("k", "before");
       const stranger = await replaceFollower(test, args);
-      await test.until("the node to be refused", () => says(stranger).test(test.output));
+      // Once a node has exited, its output is only in the report of its exit.
+      const said = () => [test.output, ...test.unexpected].join("\n");
+      await test.until("the node to be refused", () => says(stranger).test(said()));
       // With the third node down, only the impostor could complete a majority.
       const third = test.cluster.nodes.find((node) => node !== leader && node !== stranger)!;
       await test.cluster.kill(third);
