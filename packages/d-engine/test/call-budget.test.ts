@@ -8,7 +8,7 @@ import { ended } from "./shared-processes.js";
 /**
  * The most calls of our own functions that one operation of a guest may cost. Applications rarely
  * run this code often enough for V8 to optimize it, so its time follows this number. The processes'
- * clocks and timers stand still, so the number does not depend on the machine's load.
+ * clocks and timers are stopped, so the number does not depend on the machine's load.
  */
 const budgets = [
   { operation: "get", guest: 105, host: 130 },

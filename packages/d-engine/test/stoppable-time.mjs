@@ -25,7 +25,7 @@ for (const name of ["setTimeout", "setInterval"]) {
     }, delayMs);
 }
 
-/** From now on the clocks stand still, and only timers without a delay fire. */
+/** Stops the clocks. From then on, only timers without a delay fire. */
 export function stopTime() {
   isStopped = true;
   for (const stop of stoppers) stop();
