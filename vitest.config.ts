@@ -36,7 +36,7 @@ const oneByOne = {
    */
   docs: [
     "tools/checks/{interop,packages}/**/*.test.ts",
-    "tools/checks/readme.test.ts",
+    "tools/checks/readme{,-servers}.test.ts",
     "tools/checks/compatibility/programs/earlier-releases.test.ts",
     "tools/checks/compatibility/stored-data/later-releases.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",

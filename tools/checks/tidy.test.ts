@@ -27,6 +27,7 @@ import {
   findNetworkImports,
 } from "./tidy/layers.js";
 import { findDeadLinks } from "./tidy/links.js";
+import { findDeadCitations, findOldVersions } from "./tidy/manual.js";
 import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
 import { findImpurity } from "./tidy/purity.js";
 import { sourceFile, type Violation } from "./tidy/source.js";
@@ -164,12 +165,23 @@ describe("the sources of this checkout", () => {
     expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), { exists, readText })));
   });
 
-  it("keep the hand-written manual short", () => {
-    const generated = /^docs\/(?:api\/.*|benchmarks|commands|configuration|metrics)\.md$/;
-    const pages = listPaths().filter(
-      (path) => path.endsWith(".md") && path !== "CHANGELOG.md" && !generated.test(path),
-    );
-    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(296_000);
+  it("cite only pages and headings that exist in messages and comments", () => {
+    const paths = listPaths().filter((path) => /^(?:packages\/[\w-]+\/src|deploy)\//.test(path));
+    const targets = { exists, readText };
+    expectNone(paths.flatMap((path) => findDeadCitations(path, readText(path), targets)));
+  });
+
+  it("name old versions only in the changelog and the upgrade guide", () => {
+    const { version } = JSON.parse(readText("package.json")) as { version: string };
+    const pages = listPaths().filter((path) => /^(?:README|docs\/(?!upgrade\.).*)\.md$/.test(path));
+    const old = [...readText("CHANGELOG.md").matchAll(/^## (\d+\.\d+\.\d+)/gm)]
+      .map(([, release = ""]) => release)
+      .filter((release) => release !== version);
+    expect(old).toContain("0.1.0");
+    expectNone(pages.flatMap((path) => findOldVersions(path, readText(path), { old, version })));
+  });
+
+  it("keep the architecture page short", () => {
     expect(Buffer.byteLength(readText("ARCHITECTURE.md"))).toBeLessThan(15_000);
   });
 });

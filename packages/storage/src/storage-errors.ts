@@ -47,8 +47,8 @@ const adviceByErrno: ReadonlyMap<string, string> = new Map([
 export const overwriteDiskFullAdvice =
   "the node stops because a write to preallocated space found the disk full: btrfs, ZFS " +
   "and other file systems that copy on write need free blocks even to overwrite. Free " +
-  "some space and restart the node; see 'File systems' in docs/operations.md for how to " +
-  "avoid this";
+  "some space and restart the node; see 'File systems' in docs/data-directory.md for how " +
+  "to avoid this";
 
 /**
  * Builds an error that names the likely cause of a file failure. `withoutSpace` is the advice for a

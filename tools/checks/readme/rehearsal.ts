@@ -47,10 +47,11 @@ export class Rehearsal {
   async compile(): Promise<string[]> {
     for (const scene of this.#scenes) await this.#chooseAddresses(scene);
     const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
-    for (const block of programs) {
-      writeFileSync(join(this.#workspaces, fileOf(block)), this.#withAddresses(block, block.code));
-    }
-    for (const [path, text] of this.#files) {
+    const texts = programs.map((block): [string, string] => [
+      fileOf(block),
+      this.#withAddresses(block, block.code),
+    ]);
+    for (const [path, text] of [...texts, ...this.#files]) {
       mkdirSync(dirname(join(this.#workspaces, path)), { recursive: true });
       writeFileSync(join(this.#workspaces, path), text);
     }
@@ -168,9 +169,14 @@ export class Rehearsal {
   }
 }
 
-/** Encodes the page and line in the file name, so that compiler errors point to the block. */
-const fileOf = ({ page, line, language }: Block): string =>
-  `${page.replaceAll("/", "-")}-line-${line}.${extensions[language]}`;
+/**
+ * Encodes the page and line in the file name, so that compiler errors point to the block. The saved
+ * files of a page keep their names in a folder, so that they can import each other.
+ */
+function fileOf({ page, line, language, file }: Block): string {
+  const name = page.replaceAll("/", "-");
+  return file === undefined ? `${name}-line-${line}.${extensions[language]}` : `${name}/${file}`;
+}
 
 /** Globals that an `example` block may use without declaring them. */
 const given = `

@@ -15,7 +15,7 @@ export type Index = (typeof INDEXES)[number];
 
 export const DEFAULT_PREFIX = "bull";
 
-/** The keys of one queue. docs/adapters.md describes the layout. */
+/** The keys of one queue. docs/internals/features.md describes the layout. */
 export class QueueKeys {
   /** BullMQ's name for the queue: `PREFIX:NAME`. */
   readonly qualifiedName: string;
