@@ -65,6 +65,7 @@ function makeProject(name: string, files: Readonly<Record<string, string>> = {})
   return path;
 }
 
+const devTool = (command: string) => join(root, "node_modules", ".bin", command);
 const installed = (path: string) => join(project, "node_modules", "d-engine", path);
 const readInstalled = (path: string) => readFileSync(installed(path), "utf8");
 function megabytesIn(path: string): number {
@@ -94,7 +95,7 @@ describe("the archive built by npm pack", () => {
   it(
     "passes publint and overrides no dependencies",
     async () => {
-      await run(project, await userTool("publint"), "run", "--strict", archive);
+      await run(project, devTool("publint"), "run", "--strict", archive);
       expect(JSON.parse(readInstalled("package.json"))).not.toHaveProperty("overrides");
     },
     timeoutMs,
@@ -102,12 +103,11 @@ describe("the archive built by npm pack", () => {
 
   it(
     "passes Are the Types Wrong",
-    async ({ skip }) => {
-      skipUntilRelease(skip);
+    async () => {
       const adapters = readdirSync(installed("lib/adapters"))
         .filter((name) => name.endsWith(".cjs"))
         .map((name) => `adapters/${basename(name, ".cjs")}`);
-      await run(project, await userTool("attw"), archive, "--include-entrypoints", ...adapters);
+      await run(project, devTool("attw"), archive, "--include-entrypoints", ...adapters);
     },
     timeoutMs,
   );

@@ -3,14 +3,12 @@ import { join } from "node:path";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
-/** Package managers, test runners, bundlers and linters that this checkout lacks, by command. */
+/** Package managers, test runners, bundlers and compilers that this checkout lacks, by command. */
 const tools = {
-  attw: "@arethetypeswrong/cli@^0.18.5",
   esbuild: "esbuild@^0.28.0",
   jest: "jest@^30.0.0",
   nodemon: "nodemon@^3.1.0",
   pnpm: "pnpm@^12.0.0",
-  publint: "publint@^0.3.25",
   tsc: "typescript@~5.4.5",
   yarn: "@yarnpkg/cli-dist@^4.18.0",
 };
