@@ -18,22 +18,29 @@ export interface ScenarioResult {
   readonly use: MachineUse;
   /** Reasons to distrust the figures. Empty on a quiet machine. */
   readonly disturbances: readonly string[];
+  /** Present if the figures come from another run than the rest of the file. */
+  readonly run?: Run;
 }
 
 /** The output of `bench jobs` or `bench steps`, which has a table of its own. */
-export interface JobsResult extends Pick<ScenarioResult, "title" | "notes" | "disturbances"> {
+export interface JobsResult
+  extends Pick<ScenarioResult, "title" | "notes" | "disturbances" | "run"> {
   readonly table: Table;
   /** One sentence for each subject that has a lower rate than BullMQ on Valkey. */
   readonly losses: readonly string[];
 }
 
-/** The output of `--json FILE`, from which tables, plots and verdicts are built. */
-export interface BenchResult {
-  readonly format: number;
+/** When and where figures were measured. */
+export interface Run {
   /** Start time in ISO 8601 format. */
   readonly at: string;
   readonly commit?: string;
   readonly machine: MachineFacts;
+}
+
+/** The output of `--json FILE`, from which tables, charts and verdicts are built. */
+export interface BenchResult extends Run {
+  readonly format: number;
   /** True for a `--quick` run, whose figures are meaningless. */
   readonly isQuick: boolean;
   readonly scenarios: Readonly<Partial<Record<ScenarioName, ScenarioResult>>>;

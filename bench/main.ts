@@ -1,11 +1,10 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { readBenchResult } from "./bench-result.js";
 import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
 import { regress } from "./regress.js";
-import { updatedBy, writePage } from "./report/page.js";
 import { printJudgements, printScenario } from "./report/print.js";
+import { REPORT_HELP, report } from "./report/report.js";
 import { run } from "./run.js";
 import { scale } from "./scale/scale.js";
 import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.js";
@@ -29,7 +28,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- jobs [ROW]… [options]
        npm run bench -- steps [options]
-       npm run bench -- report FILE…
+       npm run bench -- report FILE… [--json FILE]
 
 Default scenarios (50 minutes in total, longer on a busy machine):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
@@ -63,11 +62,11 @@ ${list(ON_REQUEST)}
   --dir PATH           scratch folder on the disk under test (default ./.bench)
   --help
 
-regress   reruns the last release's scenarios from bench/results and compares the ratios. Exit codes:
+regress   compares the default scenarios with the last release's ratios in bench/results. Exit codes:
           0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
-report    generates docs/benchmarks.md from a run's results. Later files replace the scenarios that they have.
+${REPORT_HELP}
 ${JOBS_HELP}
 ${STEPS_HELP}`;
 
@@ -82,12 +81,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
   if (command === "steps") return await steps(rest);
-  if (command === "report") {
-    if (rest.length === 0) throw new RangeError("report needs a file");
-    const result = rest.map(readBenchResult).reduce(updatedBy);
-    for (const path of writePage(root, result)) console.log(path);
-    return 0;
-  }
+  if (command === "report") return report(root, rest);
   const result = await run(parseRun(args), printScenario);
   if (!result.isQuick) printJudgements(judge(result));
   const failed = Object.keys(result.failures);

@@ -6,7 +6,6 @@ import { type Change, compareResults } from "./judge/regress.js";
 import { printTable } from "./report/print.js";
 import { changeTable } from "./report/verdict-table.js";
 import { run } from "./run.js";
-import { SCENARIOS, type ScenarioName } from "./scenarios/index.js";
 import { parseRun, RUN_OPTIONS } from "./settings.js";
 
 const releases = "bench/results";
@@ -45,7 +44,7 @@ export async function regress(root: string, args: readonly string[]): Promise<nu
   return report(path, changes);
 }
 
-/** Runs the named scenarios, or by default those in the release's results that still exist. */
+/** Runs the named scenarios, or else the default scenarios that the release's results have. */
 async function measureNow(
   before: BenchResult,
   args: readonly string[],
@@ -54,7 +53,7 @@ async function measureNow(
   const settings = parseRun(args);
   const scenarios = areNamed
     ? settings.scenarios
-    : (Object.keys(SCENARIOS) as ScenarioName[]).filter((name) => name in before.scenarios);
+    : settings.scenarios.filter((name) => name in before.scenarios);
   return await run({ ...settings, scenarios }, () => undefined);
 }
 
@@ -84,7 +83,7 @@ function report(path: string, changes: readonly Change[]): number {
 }
 
 /** Sorts by version, so that `0.10.0.json` is newer than `0.9.0.json`. */
-function newestRelease(folder: string): string | undefined {
+export function newestRelease(folder: string): string | undefined {
   if (!existsSync(folder)) return undefined;
   const files = readdirSync(folder).filter((name) => /^[\d.]+\.json$/.test(name));
   const [newest] = files.sort((a, b) => b.localeCompare(a, "en", { numeric: true }));

@@ -4,8 +4,8 @@ interface FigureKind {
   readonly title: string;
   readonly better: "more" | "less";
   readonly text: (value: number) => string;
-  /** Shown only in plots, to keep tables narrow. */
-  readonly isPlotted?: true;
+  /** Kept only in the result files, so that tables stay narrow. */
+  readonly isHidden?: true;
 }
 
 /** The figures that a repetition can report. The first one present is its main figure. */
@@ -22,10 +22,10 @@ export const FIGURES = {
   directoryPerByte: { title: "directory per byte", better: "less", text: times },
   shrunkSeconds: { title: "shrunk after s", better: "less", text: millis },
   p50Ms: { title: "p50 ms", better: "less", text: millis },
-  p90Ms: { title: "p90 ms", better: "less", text: millis, isPlotted: true },
+  p90Ms: { title: "p90 ms", better: "less", text: millis, isHidden: true },
   p99Ms: { title: "p99 ms", better: "less", text: millis },
   p999Ms: { title: "p99.9 ms", better: "less", text: millis },
-  maxMs: { title: "max ms", better: "less", text: millis, isPlotted: true },
+  maxMs: { title: "max ms", better: "less", text: millis, isHidden: true },
   /** CPU time per operation, across all processes and threads involved. */
   cpuMicros: { title: "CPU µs", better: "less", text: millis },
   /** CPU time per operation of the nodes alone, when the callers run in other processes. */
@@ -48,7 +48,7 @@ export type FigureName = keyof typeof FIGURES;
 export const FIGURE_NAMES = Object.keys(FIGURES) as readonly FigureName[];
 
 /** The figures shown in tables. */
-export const TABLE_FIGURES = FIGURE_NAMES.filter((name) => !("isPlotted" in FIGURES[name]));
+export const TABLE_FIGURES = FIGURE_NAMES.filter((name) => !("isHidden" in FIGURES[name]));
 
 /** The figures of one repetition. */
 export type Figures = Readonly<Partial<Record<FigureName, number>>>;

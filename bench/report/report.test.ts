@@ -1,9 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.js";
 import type { Measurement } from "../judge/figures.js";
-import { markdownTable, pageOf, updatedBy } from "./page.js";
+import { markdownTable } from "./markdown.js";
 import { pageTable } from "./page-table.js";
-import { resultPlots } from "./result-plots.js";
+import { resultsPage } from "./results-page.js";
+import { updatedBy } from "./runs.js";
 import { scenarioTable } from "./scenario-table.js";
 import { millis, rate, table } from "./text.js";
 
@@ -40,7 +41,9 @@ describe("the report", () => {
   });
 });
 
-describe("the benchmarks page", () => {
+describe("the page of all results", () => {
+  const pageOf = (result: BenchResult) => resultsPage(result, []);
+
   it("right-aligns numbers", () => {
     const rows = [
       ["a", "12.5"],
@@ -124,20 +127,8 @@ describe("the benchmarks page", () => {
     const later = resultOf({ client: { ...scenario, title: "Newer" } });
     const earlier = resultOf({ cluster: scenario, client: { ...scenario, title: "Older" } });
     const page = pageOf(updatedBy(earlier, { ...later, at: "2027-01-02T03", commit: "abc" }));
-    expect(page.match(/^## (Puts|Older|Newer)|.*: measured .*/gm)).toEqual([
-      "## Puts",
-      "## Newer",
-      "Newer: measured on 2027-01-02 at abc.",
-    ]);
-  });
-
-  it("plots throughput against the number of callers, with one line per system measured", () => {
-    const one = measurements.map((each) => ({ ...each, what: "put, 1 caller" }));
-    const scenario = { measurements: [...one, ...measurements] };
-    const [plot, ...others] = resultPlots({ scenarios: { "single-node": scenario } });
-    expect(others).toEqual([]);
-    expect(plot?.name).toBe("single-node-throughput");
-    expect(plot?.svg.match(/<polyline/g)).toHaveLength(2);
-    expect(plot?.svg).not.toContain("NaN");
+    expect(
+      page.match(/^## (Puts|Older|Newer)|section was measured on \S+ at commit \w+/gm),
+    ).toEqual(["## Puts", "## Newer", "section was measured on 2027-01-02 at commit abc"]);
   });
 });

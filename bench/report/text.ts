@@ -1,6 +1,6 @@
-/** Whether a column holds text (left-aligned) rather than numbers (right-aligned). */
+/** Whether a column holds labels or text (left-aligned) rather than numbers (right-aligned). */
 export function isText(rows: readonly (readonly string[])[], column: number): boolean {
-  return rows.every((row) => !/^\d/.test(row[column] ?? ""));
+  return column === 0 || rows.every((row) => !/^\**\d/.test(row[column] ?? ""));
 }
 
 /** Renders a plain-text table with aligned columns. */

@@ -1,0 +1,46 @@
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.js";
+import { drawBarChart } from "./bar-chart.js";
+import { resultsPage } from "./results-page.js";
+import { updatedBy } from "./runs.js";
+import { questionsOf, readingsOf, userPage } from "./user-page.js";
+
+const chartFolder = "docs/benchmarks";
+
+export const REPORT_HELP = `report    generates docs/benchmarks.md, its charts and docs/internals/benchmark-results.md from a run's
+          results. Later files replace the scenarios that they have.
+  --json FILE          also write the merged results to FILE`;
+
+/** Replaces the generated pages and charts under `root`, and prints their paths. */
+export function report(root: string, args: readonly string[]): number {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: { json: { type: "string" } },
+  });
+  if (positionals.length === 0) throw new RangeError("report needs a file");
+  const result = positionals.map(readBenchResult).reduce(updatedBy);
+  const files = reportFiles(result);
+  rmSync(join(root, chartFolder), { recursive: true, force: true });
+  mkdirSync(join(root, chartFolder));
+  for (const [path, text] of files) {
+    writeFileSync(join(root, path), text);
+    console.log(path);
+  }
+  if (values.json !== undefined) writeBenchResult(values.json, result);
+  return 0;
+}
+
+/** Returns the text of each generated file, by its path in the repository. */
+export function reportFiles(result: BenchResult): Map<string, string> {
+  const questions = questionsOf(result);
+  const files = new Map([
+    ["docs/benchmarks.md", userPage(result, questions)],
+    ["docs/internals/benchmark-results.md", resultsPage(result, readingsOf(questions))],
+  ]);
+  for (const { name, chart } of questions)
+    files.set(`${chartFolder}/${name}.svg`, drawBarChart(chart.title, chart.panels));
+  return files;
+}

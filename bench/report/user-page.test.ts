@@ -1,0 +1,104 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { type BenchResult, readBenchResult } from "../bench-result.js";
+import { newestRelease } from "../regress.js";
+import { drawBarChart } from "./bar-chart.js";
+import { readCell } from "./readings.js";
+import { reportFiles } from "./report.js";
+import { updatedBy } from "./runs.js";
+
+const root = join(import.meta.dirname, "..", "..");
+const recorded = readBenchResult(newestRelease(join(root, "bench", "results"))!);
+
+/** Returns a generated page with its paragraphs unwrapped. */
+const pageOf = (result: BenchResult, path = "docs/benchmarks.md") =>
+  reportFiles(result)
+    .get(path)!
+    .replace(/(?<=[^\n|])\n *(?=[^\n])/g, " ");
+
+/** Gives each subject on one machine the same rate in every load and repetition. */
+function withRates(rates: Readonly<Record<string, number>>): BenchResult {
+  const scenario = recorded.scenarios["one-machine"]!;
+  const measurements = scenario.measurements.map((each) => ({
+    ...each,
+    repetitions: [{ perSecond: rates[each.subject]!, cpuMicros: 7 }],
+  }));
+  const scenarios = { ...recorded.scenarios, "one-machine": { ...scenario, measurements } };
+  return { ...recorded, scenarios };
+}
+
+const made = withRates({ host: 4000, guest: 1000, Valkey: 2000, SQLite: 500 });
+
+describe("the benchmarks page for users", () => {
+  it("is generated from the newest results in bench/results, with no other charts", () => {
+    const files = reportFiles(recorded);
+    for (const [path, text] of files) expect(readFileSync(join(root, path), "utf8")).toBe(text);
+    const charts = readdirSync(join(root, "docs", "benchmarks"));
+    expect(charts.filter((name) => !files.has(`docs/benchmarks/${name}`))).toEqual([]);
+  });
+
+  it("takes the figures and the verdicts of its sentences from the results", () => {
+    const page = pageOf(made);
+    expect(page).toContain(
+      "the host makes 4,000 puts per second, a guest 1,000, and Valkey 2,000.",
+    );
+    expect(page).toContain("The host is at least as fast as Valkey in all 9 tests.");
+    expect(page).toContain("A guest is slower than Valkey in all 9 tests, and is only 50% as fast");
+    expect(page).toContain("the host is faster than SQLite: 4,000 per second against 500.");
+  });
+
+  it("prints losses in bold", () => {
+    expect(pageOf(made)).toContain("| Put, 1 caller | 4,000 | 1,000 | 2,000 | 2.0× | **0.50×** |");
+  });
+
+  it("counts a longer time as a loss", () => {
+    const scenario = recorded.scenarios["size-start"]!;
+    const measurements = scenario.measurements.map((each) => ({
+      ...each,
+      repetitions: [{ startMs: each.subject === "host" ? 400 : 100, mebibytes: 1 }],
+    }));
+    const scenarios = { ...recorded.scenarios, "size-start": { ...scenario, measurements } };
+    expect(pageOf({ ...recorded, scenarios })).toContain("empty | 400 | 100 | 100 | **0.25×** |");
+  });
+
+  it("has figures that the page of all results does not repeat", () => {
+    const page = pageOf(made, "docs/internals/benchmark-results.md");
+    expect(page).toContain("|  | host | † | 7.00 | 2.00 | 8.00 |");
+    expect(page).toContain("| Steps per second | Guest ÷ DBOS | Target |");
+    expect(page).toMatch(/slots: 1 × 1 \| † \(\S+×\) \| † \(\S+×\) \| † \|/);
+  });
+
+  it("names each run that its figures come from", () => {
+    const { jobs: _jobs, steps: _steps, ...rest } = recorded;
+    const { run: _run, ...growth } = recorded.scenarios.growth!;
+    const page = pageOf(updatedBy(recorded, { ...rest, commit: "abc", scenarios: { growth } }));
+    expect(page).toMatch(/Some figures were measured .* Others were measured on \S+ at commit abc/);
+  });
+
+  it("is refused if the results lack a figure", () => {
+    const { growth: _growth, ...scenarios } = recorded.scenarios;
+    expect(() => reportFiles({ ...recorded, scenarios })).toThrow("lack the scenario growth");
+  });
+
+  it.each([
+    ["2.6k ±18% (0.94×)", { median: 2600, spread: 0.18, ratio: 0.94 }],
+    ["1.23M", { median: 1_230_000, spread: 0 }],
+    ["24.5 ±48%", { median: 24.5, spread: 0.48 }],
+  ])("reads the cell %s", (cell, reading) => {
+    const jobs = { ...recorded.jobs!, table: { header: ["what", "a"], rows: [["b", cell]] } };
+    expect(readCell(jobs, 0, "a")).toMatchObject(reading);
+  });
+});
+
+describe("a bar chart", () => {
+  it("scales each panel to its longest bar, and keeps a tiny bar visible", () => {
+    const panel = (...values: number[]) => ({
+      title: "load",
+      bars: values.map((value) => ({ name: "a", value, text: "", isOurs: true })),
+    });
+    const svg = drawBarChart("title", [panel(10, 5), panel(1, 10_000)]);
+    const widths = [...svg.matchAll(/class="ours".* width="(\d+)"/g)].map(([, width]) => width);
+    expect(widths).toEqual(["160", "80", "1", "160"]);
+  });
+});

@@ -1,0 +1,98 @@
+import type { BenchResult } from "../bench-result.js";
+import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
+import { besideEtcd } from "./questions/etcd.js";
+import { besideBullmq, besideDbos, coldStart } from "./questions/jobs.js";
+import { besideRedis, besideSqlite } from "./questions/one-machine.js";
+import { figure, isLoss, type Question, ratioText } from "./questions/question.js";
+import { asDataGrows } from "./questions/size.js";
+import type { Reading } from "./readings.js";
+import { describeRun, quickWarning } from "./runs.js";
+import type { Table } from "./scenario-table.js";
+import { percent } from "./text.js";
+
+const introduction = [
+  "This page compares d-engine with the stores that you might use instead.",
+  "Every store was set to sync a write to disk before it acknowledges the write.",
+  "Redis does not do that by default, and its writes are faster without the sync.",
+  "In place of Redis we measure Valkey, which is a fork of Redis.",
+];
+
+const legend = [
+  "The **host** is the process that runs the store of a `SharedEngine`. A **guest** is any other process that opens the same directory. A guest sends its calls to the host, as a Redis client sends its calls to the server.",
+  "A **caller** makes one call, waits for the result, and then makes the next call.",
+  "A figure is the median of several repetitions. The percentage after ± is the whole distance from the lowest repetition to the highest.",
+  "A ratio (**vs.**) above 1 means that d-engine is better. Ratios below 1, where d-engine loses, are bold. A ratio is taken within each repetition, so it can differ from the ratio of the two medians.",
+  "In a chart, each group of bars has its own scale.",
+];
+
+/** Answers what users ask. Throws a `RangeError` if the results lack a figure. */
+export function questionsOf(result: BenchResult): Question[] {
+  const questions = [besideRedis, besideSqlite, besideBullmq, besideDbos, besideEtcd];
+  return [...questions, asDataGrows, coldStart].map((question) => question(result));
+}
+
+/** Returns every figure that the page shows. */
+export function readingsOf(questions: readonly Question[]): Reading[] {
+  return questions
+    .flatMap(({ rows }) => rows)
+    .flatMap(({ ours, theirs }) => [...Object.values(ours), ...Object.values(theirs)]);
+}
+
+/** Renders the page for users as Markdown. */
+export function userPage(result: BenchResult, questions: readonly Question[]): string {
+  return `${[
+    GENERATED,
+    "# Benchmarks",
+    ...quickWarning(result),
+    paragraph(introduction),
+    bullets(legend),
+    ...questions.flatMap((question) => [
+      `## ${question.heading}`,
+      paragraph(question.answer),
+      markdownTable(tableOf(question)),
+      `![${question.chart.title}](benchmarks/${question.name}.svg)`,
+      paragraph(question.method),
+    ]),
+    "## Where the figures come from",
+    paragraph(origin(result, questions)),
+  ].join("\n\n")}\n`;
+}
+
+function origin(result: BenchResult, questions: readonly Question[]): string[] {
+  const sources = readingsOf(questions).map(({ source }) => source);
+  const [first, ...others] = new Set(sources.map(({ run }) => describeRun(run ?? result)));
+  const isDisturbed = sources.some(({ disturbances }) => disturbances.length > 0);
+  return [
+    `${others.length === 0 ? "All" : "Some"} figures were measured in one run ${first}.`,
+    ...others.map((run) => `Others were measured ${run}.`),
+    ...(isDisturbed ? ["The machine's speed varied during some of the tests."] : []),
+    "Your machine will give other figures, so trust the ratios more than the absolute numbers.",
+    "[Benchmarking](internals/benchmarking.md) has the full method and the commands.",
+    "[Benchmark results](internals/benchmark-results.md) has all other measurements.",
+  ];
+}
+
+function tableOf({ corner, rows }: Question): Table {
+  const [ours, theirs, ratios] = (["ours", "theirs", "ratios"] as const).map((part) => [
+    ...new Set(rows.flatMap((row) => Object.keys(row[part]))),
+  ]) as [string[], string[], string[]];
+  return {
+    header: [corner, ...ours, ...theirs, ...ratios],
+    rows: rows.map((row) => [
+      row.label,
+      ...ours.map((name) => readingCell(row.ours[name])),
+      ...theirs.map((name) => readingCell(row.theirs[name])),
+      ...ratios.map((name) => ratioCell(row.ratios[name])),
+    ]),
+  };
+}
+
+function readingCell(reading: Reading | undefined): string {
+  if (reading === undefined) return "";
+  return figure(reading) + (reading.spread > 0 ? ` ±${percent(reading.spread)}` : "");
+}
+
+function ratioCell(ratio: number | undefined): string {
+  if (ratio === undefined) return "";
+  return isLoss(ratio) ? `**${ratioText(ratio)}×**` : `${ratioText(ratio)}×`;
+}
