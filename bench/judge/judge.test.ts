@@ -96,4 +96,11 @@ describe("comparing a run with an older one", () => {
       ["embedded", verdict],
     ]);
   });
+
+  it("skips a scenario whose reference was measured in only one of the runs", () => {
+    const scenario = before.scenarios["single-node"]!;
+    const measurements = scenario.measurements.filter(({ subject }) => subject !== "raw limit");
+    const after = { ...before, scenarios: { "single-node": { ...scenario, measurements } } };
+    expect(compareResults(before, after)).toEqual([]);
+  });
 });

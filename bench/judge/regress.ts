@@ -33,6 +33,8 @@ export function compareResults(before: BenchResult, after: BenchResult): readonl
       const { what, subject } = measured;
       const known = findMeasurement(older.measurements, what, subject);
       if (known === undefined || !isOurs(newer, subject)) return [];
+      // A ratio cannot be compared with an absolute figure.
+      if (hasReference(older) !== hasReference(newer)) return [];
       const isDisturbed = older.disturbances.length + newer.disturbances.length > 0;
       return figuresToCompare(measured).map((figure): Change => {
         const a = estimate(relative(older, known, figure));
@@ -46,6 +48,10 @@ export function compareResults(before: BenchResult, after: BenchResult): readonl
 
 function isOurs({ references }: ScenarioResult, subject: string): boolean {
   return !references.includes(subject) && !/^(?:anti)?etcd/.test(subject);
+}
+
+function hasReference({ references, measurements }: ScenarioResult): boolean {
+  return measurements.some(({ subject }) => subject === references[0]);
 }
 
 function figuresToCompare(measured: Measurement): readonly FigureName[] {
