@@ -70,12 +70,27 @@ function setVersion(version) {
       return `${JSON.stringify(manifest, undefined, 2)}\n`;
     });
   }
-  const withImage = ["kubernetes.yaml", "compose.yaml", "d-engine.nomad.hcl"];
-  for (const path of [...withImage.map((name) => `deploy/${name}`), "docs/deployment.md"]) {
-    edit(path, (text) => text.replaceAll(`d-engine:${before}`, `d-engine:${version}`));
-  }
-  edit("README.md", (text) => text.replace(`d-engine-${before}.tgz`, `d-engine-${version}.tgz`));
+  renameArtifacts(before, version);
   run("npm", ["install", "--package-lock-only", "--ignore-scripts"]);
+}
+
+/**
+ * Updates the names of the image and the packed file wherever users copy them from.
+ * @param {string} before
+ * @param {string} version
+ */
+function renameArtifacts(before, version) {
+  const names = ["-e", `d-engine:${before}`, "-e", `d-engine-${before}.tgz`];
+  const folders = ["README.md", "docs", "deploy", "examples"];
+  const options = { cwd: root, encoding: /** @type {const} */ ("utf8") };
+  const found = execFileSync("git", ["grep", "-lF", ...names, "--", ...folders], options);
+  for (const path of found.trim().split("\n")) {
+    edit(path, (text) =>
+      text
+        .replaceAll(`d-engine:${before}`, `d-engine:${version}`)
+        .replaceAll(`d-engine-${before}.tgz`, `d-engine-${version}.tgz`),
+    );
+  }
 }
 
 /** @param {boolean} dryRun */
