@@ -4,7 +4,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   auth_enabled: "differs between nodes",
   cluster_secret_missing: "1: set `cluster_secret` on all members",
   diverged_members:
-    "above 0: see [the members' data differs](operations.md#the-members-data-differs)",
+    "above 0: see [the members' data differs](cluster-recovery.md#the-members-data-differs)",
   divergences_total: "any increase: a member had bad memory, or a volume was rolled back",
   limits_differing: "above 0 outside a rolling change of settings",
   certificate_end_timestamp_seconds: "less than two weeks left: renew it",
@@ -54,7 +54,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
     "shorter than a client may be disconnected: raise `history_events_max` and `history_bytes_max`",
   keys: "unbounded growth: keys written without a TTL",
   store_memory_bytes:
-    "above 80 % of the limit: [delete keys or add space](operations.md#the-store-is-full)",
+    "above 80 % of the limit: [delete keys or add space](troubleshooting.md#the-store-is-full)",
   store_full: "1: delete keys or add space",
   job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add space",
   job_reserve_writes_total: "rising: jobs complete without their results; delete keys or add space",
