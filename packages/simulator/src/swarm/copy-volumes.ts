@@ -73,7 +73,7 @@ export class VolumeCopier {
     node.start();
   }
 
-  /** The conditions under which docs/operations.md promises that a copy loses no write. */
+  /** The conditions under which docs/cluster-recovery.md promises that a copy loses no write. */
   #isPromisedSafe({ fault, node, isAlone, canLose }: Copied): boolean {
     const { nodes, roster, leader } = this.#cluster;
     // A copy of the only voter asks no one. It is a second cluster.
