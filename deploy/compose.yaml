@@ -3,16 +3,16 @@
 #   docker compose -f deploy/compose.yaml up -d
 name: d-engine
 
-# The same for every node, at the first start and at all later ones. A node finds itself by its host name.
+# All nodes use these settings, at every start. Each node derives its id from its host name.
 x-node: &node
   image: d-engine:0.4.0
   environment:
     D_ENGINE__CLUSTER__INITIAL_CLUSTER: "node-{1..3}:9081"
-    # A node that lost its volume takes the place of its predecessor after a minute.
+    # A node that has lost its volume rejoins automatically, once the old member has been silent for a minute.
     D_ENGINE__CLUSTER__REPLACE_AFTER_MS: "60000"
-  # At SIGTERM a leader hands over, then finishes what it accepted (close_timeout_ms, 5 s).
+  # On SIGTERM, a node hands over its leadership and finishes its calls (close_timeout_ms, 5 s by default).
   stop_grace_period: 30s
-  # With on-failure, a node that closed cleanly at a reboot would stay down.
+  # With on-failure, a node would stay down after a reboot, because it exits cleanly at shutdown.
   restart: unless-stopped
 
 services:

@@ -1,15 +1,20 @@
-# Three d-engine nodes on the Nomad clients nomad-1 to nomad-3. Prepare on each of them the host volumes
-# d-engine, owned by user 1000, and d-engine-tls with tls.crt, tls.key and ca.crt, readable by that user. The
-# certificate must be valid for the name of the machine, as server and as client. Then make up a secret:
+# Runs three d-engine nodes on the Nomad clients nomad-1 to nomad-3. Prepare two host volumes on each client:
+#
+# - d-engine holds the data. User 1000 must own it.
+# - d-engine-tls holds tls.crt, tls.key and ca.crt. User 1000 must be able to read them. The certificate must be
+#   valid for the machine's name, both as a server certificate and as a client certificate.
+#
+# Then generate the cluster secret:
 #
 #   nomad var put nomad/jobs/d-engine cluster_secret="$(openssl rand -hex 32)"
 #
-# For a further node, raise count and the constraint. Leave the range in the cluster setting: it names the first members.
+# To add a node, raise count and extend the host name constraint. Do not change the range in INITIAL_CLUSTER, because it
+# names only the initial members.
 job "d-engine" {
   group "nodes" {
     count = 3
 
-    # The data of a node stays on its machine, and so does the node.
+    # A node's data is on its machine's disk, so the node must never move to another machine.
     constraint {
       attribute = "${attr.unique.hostname}"
       operator  = "regexp"
@@ -23,7 +28,8 @@ job "d-engine" {
       attempts  = 0
       unlimited = false
     }
-    # Nomad cannot tell exit codes apart, and with "fail" a minute of trouble would leave the node down for good.
+    # Always restart, because Nomad cannot decide by exit code. With the mode "fail", a short problem could use up the
+    # attempts and leave the node down for good.
     restart {
       attempts = 10
       interval = "10m"
@@ -31,7 +37,7 @@ job "d-engine" {
       mode     = "delay"
     }
 
-    # One node after the other, each once the one before it is ready. Reading a long log may take half an hour.
+    # Update one node at a time, and wait until it is ready. The deadline allows half an hour for reading a long log.
     update {
       max_parallel      = 1
       min_healthy_time  = "10s"
@@ -75,17 +81,17 @@ job "d-engine" {
       driver = "docker"
       config {
         image = "d-engine:0.4.0"
-        # The container has the name of its machine, by which the node finds itself.
+        # This gives the container its machine's host name, from which the node derives its id.
         network_mode = "host"
       }
 
-      # The same for every node, at the first start and at all later ones (docs/clustering.md).
+      # All nodes use these settings, at every start. See docs/clustering.md.
       env {
         D_ENGINE__CLUSTER__INITIAL_CLUSTER  = "nomad-{1..3}:9081"
-        # A machine that lost its disk takes the place of its predecessor when that was silent for ten minutes, which
-        # is longer than a restart takes.
+        # A node that has lost its disk rejoins automatically, once the old member has been silent for ten minutes.
+        # Keep this time longer than a reboot.
         D_ENGINE__CLUSTER__REPLACE_AFTER_MS = "600000"
-        # Below the mount, whose root may hold a lost+found.
+        # Use a subdirectory, because the root of a volume may contain lost+found.
         D_ENGINE__SERVER__DATA_DIR          = "/var/lib/d-engine/data"
         D_ENGINE__TLS__CERT                 = "/etc/d-engine/tls/tls.crt"
         D_ENGINE__TLS__KEY                  = "/etc/d-engine/tls/tls.key"
@@ -109,7 +115,7 @@ job "d-engine" {
         read_only   = true
       }
 
-      # At SIGTERM a leader hands over, and then finishes what it accepted.
+      # On SIGTERM, a node hands over its leadership and finishes its calls.
       kill_signal  = "SIGTERM"
       kill_timeout = "30s"
 

@@ -1,4 +1,4 @@
-# Three d-engine nodes on Kubernetes 1.32 or newer; docs/deployment.md says what to prepare and to adapt.
+# Runs three d-engine nodes on Kubernetes 1.32 or newer. docs/deployment.md explains what to prepare and what to change.
 apiVersion: v1
 kind: Service
 metadata:
@@ -7,14 +7,14 @@ metadata:
   labels: { app.kubernetes.io/name: d-engine }
 spec:
   clusterIP: None
-  # Members find each other before any of them is ready.
+  # The members must find each other before any of them can become ready.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: d-engine }
   ports:
     - { name: grpc, port: 9081 }
     - { name: admin, port: 9091 }
 ---
-# What clients are given; from there they learn of all members.
+# Clients connect to this service. They learn the addresses of all members from the node that responds.
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,7 +26,7 @@ spec:
   ports:
     - { name: grpc, port: 9081 }
 ---
-# Drained nodes go one by one: two of three are a majority.
+# Evict only one pod at a time, so that the other two still form a majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -46,11 +46,11 @@ metadata:
 spec:
   serviceName: d-engine
   replicas: 3
-  # Pods d-engine-1 to d-engine-3, so that the number of a pod is the id of its node.
+  # Name the pods d-engine-1 to d-engine-3, so that each pod's number is its node id.
   ordinals: { start: 1 }
-  # The first is not ready before there is a majority. Updates go one by one all the same.
+  # Start all pods together, because the first pod cannot become ready alone. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # Time for a restarted node to catch up before the next one goes.
+  # Give a restarted node time to catch up before the next pod is stopped.
   minReadySeconds: 10
   selector:
     matchLabels: { app.kubernetes.io/name: d-engine }
@@ -73,27 +73,28 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { app.kubernetes.io/name: d-engine }
-      # At SIGTERM a leader hands over, then finishes what it accepted (close_timeout_ms, 5 s): no preStop.
+      # On SIGTERM, a node hands over its leadership and finishes its calls (close_timeout_ms, 5 s by default).
+      # It needs no preStop hook.
       terminationGracePeriodSeconds: 30
       containers:
         - name: d-engine
           image: d-engine:0.4.0
           args: [start, --log-level, info]
           env:
-            # The same for every pod, at the first start and at all later ones. A pod finds itself by its name. The
-            # range names the first members; leave it when you raise replicas, and further pods join them.
-            # The certificate must be valid for *.d-engine.d-engine.svc, with which members and clients connect.
+            # All pods use this value, at every start. Each pod derives its node id from its name.
+            # The range names only the initial members. Do not change it when you raise replicas: new pods join anyway.
+            # Members and clients connect to these names, so the certificate must be valid for *.d-engine.d-engine.svc.
             - name: D_ENGINE__CLUSTER__INITIAL_CLUSTER
               value: d-engine-{1..3}.d-engine.d-engine.svc:9081
-            # A pod that lost its volume takes the place of its predecessor when that was silent for ten minutes, which
-            # is longer than a machine takes to restart.
+            # A pod that has lost its volume rejoins automatically, once the old member has been silent for ten minutes.
+            # Keep this time longer than the reboot of a machine.
             - { name: D_ENGINE__CLUSTER__REPLACE_AFTER_MS, value: "600000" }
-            # Kubernetes gives pods this label from version 1.35 on. Without it the zone is empty.
+            # Kubernetes 1.35 and newer put this label on pods. With an older Kubernetes, the zone is empty.
             - name: D_ENGINE__CLUSTER__ZONE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
             - { name: D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS, value: "[::]:9091" }
-            # Below the mount: the root of a volume may hold a lost+found.
+            # Use a subdirectory, because the root of a volume may contain lost+found.
             - { name: D_ENGINE__SERVER__DATA_DIR, value: /var/lib/d-engine/data }
             - { name: D_ENGINE__TLS__CERT, value: /etc/d-engine/tls/tls.crt }
             - { name: D_ENGINE__TLS__KEY, value: /etc/d-engine/tls/tls.key }
@@ -104,7 +105,8 @@ spec:
           ports:
             - { name: grpc, containerPort: 9081 }
             - { name: admin, containerPort: 9091 }
-          # The port opens when the log was read back, or an empty pod was taken in: up to half an hour.
+          # Allow half an hour for the start. The port opens only after the node has read its log, or after the cluster
+          # has accepted a pod with an empty volume.
           startupProbe:
             httpGet: { path: /health/live, port: admin }
             periodSeconds: 5

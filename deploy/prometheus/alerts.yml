@@ -1,6 +1,6 @@
-# Alerts for d-engine. Load them with `rule_files: [alerts.yml]`; docs/metrics.md explains the
-# metrics, and docs/operations.md what to do. The limits suit data center disks and the default election
-# timeout of one second.
+# Alerts for d-engine. Load them with `rule_files: [alerts.yml]`. docs/metrics.md explains the metrics.
+# When an alert fires, see docs/troubleshooting.md for one machine, or docs/operations.md for a cluster.
+# The thresholds suit data center disks and the default election timeout of one second.
 groups:
   - name: d-engine
     rules:
