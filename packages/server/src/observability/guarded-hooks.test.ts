@@ -20,6 +20,15 @@ it("counts lines as dropped when the user's logger throws or rejects", async () 
   expect(lines).toEqual(["a"]);
 });
 
+it("passes no second argument for a line without fields, which `console` would print", () => {
+  const calls: unknown[][] = [];
+  const write = (...call: unknown[]) => void calls.push(call);
+  const guarded = guardedLogger({ info: write, warn: write, error: write });
+  guarded.warn("a");
+  guarded.warn("b", { node: 1 });
+  expect(calls).toStrictEqual([["a"], ["b", { node: 1 }]]);
+});
+
 it("ignores an error thrown by the progress callback", () => {
   const { onProgress } = guardedHooks({
     onProgress: () => {

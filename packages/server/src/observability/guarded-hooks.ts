@@ -38,7 +38,9 @@ export function guardedLogger(logger: Logger): Logger {
     (level: Level) =>
     (message: string, fields?: LogFields): void => {
       try {
-        const written: unknown = logger[level](message, fields);
+        // `console` would print a second argument that is `undefined`.
+        const written: unknown =
+          fields === undefined ? logger[level](message) : logger[level](message, fields);
         if (written instanceof Promise) written.catch(drop);
       } catch {
         drop();
