@@ -38,7 +38,8 @@ const fixedOptions: ChannelOptions = {
 };
 
 /**
- * Makes calls with `@grpc/grpc-js`. Unused by d-engine, and kept because 0.2.0 exported it.
+ * Makes calls with `@grpc/grpc-js`. Unused by d-engine, and kept because an earlier release
+ * exported it.
  * @internal
  */
 export class GrpcCalls implements CallChannel {

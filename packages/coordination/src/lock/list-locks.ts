@@ -15,11 +15,12 @@ export type LockKind = "election" | "lock" | "once" | "semaphore";
 export interface LockEntry {
   /** The fencing token, which a waiter keeps when it becomes the holder. */
   readonly token: number;
-  /** `undefined` for a client of version 0.2.0 or earlier. */
+  /** The process that holds or waits, or `undefined` if its client is too old to report it. */
   readonly process: ProcessInfo | undefined;
   /**
-   * When it began to hold or to wait, in Unix milliseconds by its own clock. For up to 1.5 s, a new
-   * holder still shows when it began to wait. `undefined` for a client before version 0.4.0.
+   * When the process began to hold the lock or to wait for it, in milliseconds since the epoch by
+   * its own clock. For up to 1.5 seconds, a new holder still shows when it began to wait.
+   * `undefined` if its client is too old to report the time.
    */
   readonly since: number | undefined;
   /** The time from `since` to the listing, in milliseconds. */

@@ -53,8 +53,8 @@ const pollMsMax = 200;
  * name. Resolves when the run has started; `listSchedules` shows how it ended. If `started` is
  * false, this call has caused no run and will cause none later.
  *
- * The run never overlaps another, and is not repeated if its process dies. A regular time that comes
- * due meanwhile runs right after it. Processes of versions before 0.4.0 do not take such runs.
+ * The run never overlaps another, and is not repeated if its process dies. A regular time that
+ * comes due meanwhile runs right after it.
  *
  * @example
  * const result = await runScheduleNow(client, "cleanup");

@@ -18,7 +18,7 @@ export interface NodeIdentity {
    * Any earlier removal of the same id applied to a predecessor.
    */
   readonly joinedAt: LogIndex;
-  /** Set if the directory was restored from a backup by version 0.4.0 or later. */
+  /** Set if the directory was restored from a backup, unless an older release did that. */
   readonly origin?: StoreOrigin | undefined;
 }
 

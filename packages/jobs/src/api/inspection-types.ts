@@ -64,7 +64,7 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
 
 /** A registered worker. */
 export interface WorkerInfo extends JobWorker {
-  /** How many jobs it runs at once. `undefined` for a worker of 0.3.0. */
+  /** How many jobs the worker runs at once, or `undefined` if it is too old to report that. */
   readonly slots: number | undefined;
   /** The `limiter` of a BullMQ worker, if it has one. */
   readonly rate?: { readonly max: number; readonly perMs: number };

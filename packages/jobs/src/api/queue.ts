@@ -207,7 +207,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * @example
    * if (!(await uploads.send(id, "approved", { by: "ann" }))) console.log("too late");
    * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has 1,000 signals;
-   *   `DISK_FULL`; `VERSION_MISMATCH` if a worker of 0.3.0 is running the job
+   *   `DISK_FULL`; `VERSION_MISMATCH` if the worker that runs the job is too old to support signals
    */
   async send(id: string, name: string, value?: unknown, options?: ChangeOptions): Promise<boolean> {
     checkSend({ id, name, options });
@@ -309,8 +309,6 @@ export class Queue<Data = unknown, Result = unknown> {
    * that are no longer kept. An idle queue stores nothing.
    *
    * - A worker that is killed loses its last seconds. While the store is full, figures may be held back.
-   * - Workers of 0.3.0 record nothing. While one is registered, past values of `waiting` are mostly
-   *   `undefined`.
    * - Past values of `waiting` may leave out jobs that were removed before they started.
    * - If over 5,000 jobs are waiting, past values of `waiting` are interpolated, and may be off by a
    *   tenth of that number. They may be `undefined` if the jobs have more than a few priorities or groups.

@@ -75,7 +75,10 @@ export interface BatchOptions<Data> extends Omit<WorkOptions<Data>, "isolation">
 /** A worker's counters since it started. */
 export interface WorkerStats {
   readonly claimed: number;
-  /** Claims that another worker won. This happens only in a full store, or with a node before 0.4.0. */
+  /**
+   * How often another worker got a job first. This happens only in a full store, or on an older
+   * node.
+   */
   readonly lostClaims: number;
   readonly completed: number;
   /** Failed attempts, whether or not the job is retried. */

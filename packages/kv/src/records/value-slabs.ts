@@ -5,7 +5,8 @@ export type ValueLocation = Pick<KvRecord, "memory" | "from" | "to">;
 /**
  * Copies values, and holds the location of the last one.
  *
- * @deprecated Values are kept in pages. This class exists because 0.3.0 exposes `History.values`.
+ * @deprecated Values are kept in pages. This class exists because an earlier release exposes
+ *   `History.values`.
  */
 export class ValueSlabs implements ValueLocation {
   memory: ArrayBufferLike = new ArrayBuffer(0);

@@ -24,7 +24,7 @@ export interface ClusterMembers {
 /** A node's self-reported status. */
 export interface NodeReport {
   readonly nodeId: NodeId;
-  /** The id of the node's cluster. Nodes older than 0.3.0 do not report it. */
+  /** The id of the node's cluster. An older node may not report it. */
   readonly clusterId?: string;
   readonly role: RoleKind;
   readonly term: number;
@@ -48,21 +48,21 @@ export interface NodeReport {
   readonly uptimeMs: number;
   /** The node's d-engine version, or an empty string if it does not report one. */
   readonly version: string;
-  /** Whether clients must authenticate. Nodes older than 0.3.0 report `false`. */
+  /** Whether clients must authenticate. */
   readonly authEnabled?: boolean;
   /**
    * Whether this node is in a multi-member cluster but has no `cluster_secret`. Authentication
-   * cannot fully protect such a cluster. Nodes older than 0.3.0 report `false`.
+   * cannot fully protect such a cluster.
    */
   readonly lacksClusterSecret?: boolean;
   /**
    * One message for each limit that differs between members, such as `value_bytes_max`, with every
-   * member's value. The smallest value limits writes. Nodes older than 0.3.0 report none.
+   * member's value. The smallest value limits writes.
    */
   readonly limitWarnings?: readonly string[];
   /** The state of scheduled backups. Absent if the node has no `backupTo` setting. */
   readonly backups?: BackupReport;
-  /** How full the store and the disk are. Nodes older than 0.4.0 do not report it. */
+  /** How full the store and the disk are. An older node may not report it. */
   readonly space?: StoreUsage;
   /** Set while the data of some member is known to differ from this node's. */
   readonly divergence?: DivergenceReport | undefined;
@@ -79,7 +79,7 @@ export interface BackupReport {
   readonly currentAtMs: number | undefined;
   /**
    * The target has every write that was acknowledged more than this many milliseconds ago. Absent
-   * while that is unknown, if continuous backup is off, and on nodes older than 0.4.0.
+   * if continuous backup is off, or if the lag is not known.
    */
   readonly lagMs?: number;
   /** Why the last attempt failed, or `undefined` if it did not. */
@@ -260,8 +260,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * and writes continue meanwhile. A member that differs from the majority stops, as it does after a
    * periodic check. Hashing takes about as long as a snapshot, so allow for that in `timeoutMs`.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` if there is no leader; `UNIMPLEMENTED` if the leader is
-   *   older than 0.3.0
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if there is no leader; `UNIMPLEMENTED` if the leader
+   *   is too old for this call
    * @example
    * const { members } = await admin.verify({ timeoutMs: 60_000 });
    * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0].hash);
@@ -272,8 +272,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * The default timeout is ten minutes. After a timeout or failure, the leader keeps trying.
    *
    * @throws EngineError `INVALID_REQUEST` if the leader has no `backupTo`; `STORAGE_IO_ERROR` with
-   *   the reason if the upload fails; `OUTCOME_UNKNOWN` after the timeout; `UNIMPLEMENTED`
-   *   if the leader is older than 0.4.0
+   *   the reason if the upload fails; `OUTCOME_UNKNOWN` after the timeout; `UNIMPLEMENTED` if the
+   *   leader is too old for this call
    * @example
    * const { revision } = await engine.admin.backUp();
    * console.log(`if the migration goes wrong, restore with --until ${revision}`);
@@ -284,9 +284,9 @@ export interface ClusterAdmin extends AsyncDisposable {
    * A remote client asks the first endpoint. The node visits every key under `prefix` in short
    * steps, and keeps serving meanwhile. The default timeout is one minute.
    *
-   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all keys
-   *   under `prefix`, or sets `totalsOnly`; `RATE_LIMITED` if 8 such calls are running;
-   *   `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all
+   *   keys under `prefix`, or sets `totalsOnly`; `RATE_LIMITED` if 8 such calls are running;
+   *   `UNIMPLEMENTED` if the node is too old for this call
    * @example
    * const { directory, contents } = await engine.admin.space({ prefix: "cache/" });
    * console.log(`${contents?.bytes} of ${directory?.totalBytes} bytes are cached values`);
@@ -304,7 +304,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    *
    * @throws EngineError `PERMISSION_DENIED` without the `root` role; `INVALID_REQUEST` for a future
    *   revision; `DISK_FULL` if a checkpoint does not fit; `OUTCOME_UNKNOWN` after the timeout, when
-   *   the work continues; `UNIMPLEMENTED` if the node is older than 0.4.0
+   *   the work continues; `UNIMPLEMENTED` if the node is too old for this call
    * @example
    * const { bytesBefore, bytesAfter } = await engine.admin.compact();
    * console.log(`freed ${bytesBefore - bytesAfter} bytes`);
@@ -314,8 +314,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * Lists keys like a folder of files: those with another `/` after the prefix become one entry with
    * their number. The time depends on `limit`, not on the number of keys.
    *
-   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all keys
-   *   under `prefix`; `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all
+   *   keys under `prefix`; `UNIMPLEMENTED` if the node is too old for this call
    * @example
    * const { entries } = await engine.admin.listKeys({ prefix: "users/" });
    * const folders = entries.filter(({ kind }) => kind === "folder");
@@ -325,8 +325,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * Tells a key's size, its revisions and when it expires. Resolves to `undefined` if there is no
    * such key.
    *
-   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read the key;
-   *   `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read the
+   *   key; `UNIMPLEMENTED` if the node is too old for this call
    * @example
    * const session = await engine.admin.describeKey("sessions/42");
    * console.log(`expires in ${session?.expiresInMs} ms`);

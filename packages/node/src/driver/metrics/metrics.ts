@@ -84,7 +84,7 @@ export class Counters {
   snapshotMessagesMalformed = 0;
 }
 
-/** Optional in `DriverMetrics`, which programs of 0.3.0 may create without them. */
+/** Optional in `DriverMetrics`, which programs for earlier releases may create without them. */
 type PageCounter =
   | "checkpointsMade"
   | "checkpointsFailed"
