@@ -4,7 +4,27 @@ import { snakeCase } from "./setting-table.js";
 
 const INTRODUCTION = `# Configuration
 
-To configure a node, write the settings that you want to change into a TOML file. Everything else keeps its default:
+Every setting has a default. To change a setting in your application, pass it to \`SharedEngine.start\`:
+
+\`\`\`ts example
+import { SharedEngine } from "d-engine";
+
+await using engine = await SharedEngine.start("./data", {
+  backupTo: "s3://my-bucket/my-app",
+  closeTimeoutMs: 30_000,
+});
+await engine.client().put("greeting", "hello");
+\`\`\`
+
+On one machine, you rarely need more than [\`[server]\`](#server), [\`[store]\`](#store) and [\`[backup]\`](#backup).
+
+The tables below list each setting by its key in a configuration file. The option in code is the same name in camel
+case, and the flag is the same name with hyphens: \`close_timeout_ms\`, \`closeTimeoutMs\` and \`--close-timeout-ms\`. If a
+table shows a flag in parentheses, the option is named after that flag: \`--backup-to\` is \`backupTo\`.
+
+## Use a file or environment variables
+
+A server that you run with \`d-engine start\` can read its settings from a TOML file:
 
 \`\`\`toml
 [cluster]
@@ -30,8 +50,8 @@ A setting can come from any of these sources. Later rows override earlier ones:
 | flag of \`d-engine start\` | \`--election-timeout-ms 1500\` |
 | option of \`SharedEngine.start\` and the other engines, or \`overrides\` of \`loadConfig\` | \`electionTimeoutMs: 1500\` |
 
-Apart from the \`AWS_\` variables for [backups](backups.md), an embedded engine reads only the file and the environment
-that you pass in:
+An engine in your application reads no file and no \`D_ENGINE__\` variable by itself. It reads only the \`AWS_\` variables
+for [backups](backups.md). To use a file or the environment there, call \`loadConfig\`:
 
 \`\`\`ts example
 import { loadConfig, SharedEngine } from "d-engine";
@@ -41,13 +61,24 @@ await using engine = await SharedEngine.start(config);
 await engine.waitReady();
 \`\`\`
 
-A node does not start with an unknown key, a duplicate key or an invalid value; the error lists all of them. Empty
-variables are ignored, and relative paths are resolved against the working directory. The data directory may also be a
-\`file://\` URL. In flags and variables, settings that end in \`_ms\` also take a unit: \`500ms\`, \`30s\`, \`5m\`, \`2h\` or \`1d\`.
+A node does not start if its file has an unknown key, a duplicate key or an invalid value. The error lists every such
+problem. Empty variables are ignored. Relative paths are resolved against the working directory, and the data directory
+may also be a \`file://\` URL. In flags and variables, settings that end in \`_ms\` also take a unit: \`500ms\`, \`30s\`,
+\`5m\`, \`2h\` or \`1d\`.
+`;
 
-Members may have [different settings](upgrade.md#members-with-different-settings), so you can change them one node
-at a time. Settings marked "first start only" are stored when the data directory is created, and ignored later.
-Where a flag is named differently from its key, it appears in parentheses.
+/** The sections that a reader with one machine needs. The others follow in the order of the table. */
+const FIRST_SECTIONS = ["server", "store", "backup"];
+
+const RULES = `## Rules and limits of settings
+
+A setting that is marked "first start only" is stored when the data directory is created. Later changes are ignored.
+
+A setting that is marked "adapts if not set" [follows the size of the store](data-directory.md#size). If you set it, the
+node uses your value as it is, even if that value is the default.
+
+The members of a cluster may have [different settings](upgrade.md#members-with-different-settings), so you can change a
+setting on one node at a time.
 
 Some settings depend on each other:
 
@@ -57,9 +88,6 @@ Some settings depend on each other:
 - \`request_bytes_max\` must hold a key, two values and 64 KiB.
 - \`log_bytes_max\` must be at least \`log_tail_bytes\` + \`snapshot_log_bytes\` + four segments.
 - \`join\` and \`initial_cluster\` are mutually exclusive.
-
-Six settings for snapshots and the log [adapt to the store](data-directory.md#size) if they are not set. Setting one
-turns that off, even if the value is the default.
 `;
 
 /** Notes that follow a section's table and apply to several of its settings. */
@@ -78,17 +106,19 @@ and members, including idle ones. Processes that share the data directory have a
 Some limits have no setting of their own:
 
 - **Unread requests.** A connection is closed if it sends 16 MiB more than the node can read, or 2 MiB more in one call.
-- **Unfinished requests** may take 128 MiB on all connections together, or twice \`pending_proposal_bytes_max\` or eight
-  times \`request_bytes_max\` if that is more. Beyond that, the connection that holds the most loses its newest calls. They
-  fail with \`RATE_LIMITED\` if they have not started, and are canceled otherwise.
-- **Unread responses.** A client's reads wait while 8 MiB of its responses are unread. If those of all clients reach twice
-  \`unsent_bytes_max\`, the node ends the calls of the clients that have gone longest without reading (at least one second).
-- **Fields** are counted before a request is decoded, and above 1 KiB the user is checked first. A request may have 1,024
-  fields outside lists, 24 levels of nesting and strings of 16 KiB. Lists hold 1,024 items, except the keys of a read
-  (10,000), transactions (\`txn_operations_max\`) and operation streams (twice their window). The largest transactions
-  block the event loop for about 0.1 s.
-- **Scans in a transaction** delay later writes. Range compares and range reads at past revisions may together visit 128
-  times the store's keys or history, or 12.8 million keys and events if that is more.
+- **Unfinished requests** of all connections share one memory limit. The limit is the largest of 128 MiB, twice
+  \`pending_proposal_bytes_max\`, and eight times \`request_bytes_max\`. At the limit, the connection that uses the most
+  memory loses its newest calls. Those calls fail with \`RATE_LIMITED\` if they have not started, and are
+  canceled otherwise.
+- **Unread responses.** A client's reads wait while 8 MiB of its responses are unread. The unread responses of all
+  clients may reach twice \`unsent_bytes_max\`. The node then ends the calls of the clients that have not read for the
+  longest time. It spares a client that has read within the last second.
+- **Fields** are counted before a request is decoded. For a request over 1 KiB, the user is checked first. A request may
+  have 1,024 fields outside lists, 24 levels of nesting and strings of 16 KiB. A list may have 1,024 items. The
+  exceptions are the keys of a read (10,000), transactions (\`txn_operations_max\`) and operation streams (twice their
+  window). The largest transactions block the event loop for about 0.1 s.
+- **Scans in a transaction** delay later writes. Range compares and range reads at past revisions may together visit up
+  to 12.8 million keys and events. In a larger store, they may visit 128 times as many as the store or its history has.
 - **A member's appends and snapshots** may exceed \`request_bytes_max\`, up to 1 GiB, once it has passed the handshake.
   A node receives one such message at a time, in addition to the memory above.
 - **Compressed messages** are decompressed one at a time per call, and two at a time per process. \`request_bytes_max\`
@@ -107,8 +137,8 @@ is optional. The client also works with [servers in Rust](migrating.md#from-d-en
 
 /** Generates `docs/configuration.md`. */
 export function configurationPage(): string {
-  const sections = [...new Set(SETTINGS.map(({ section }) => section))];
-  return [INTRODUCTION, ...sections.map(sectionText), UPSTREAM].join("\n");
+  const sections = [...new Set([...FIRST_SECTIONS, ...SETTINGS.map(({ section }) => section)])];
+  return [INTRODUCTION, ...sections.map(sectionText), RULES, UPSTREAM].join("\n");
 }
 
 function sectionText(section: string): string {

@@ -32,9 +32,9 @@ export const SECTIONS = {
     advertise:
       "address that clients and peers use to reach this node, if it differs from the listen address",
     initialCluster:
-      "initial members of a new cluster, including this node: a list, id=host:port,... or a " +
-      "pattern such as node-{1..3}:9081, which also lets later nodes such as node-4 join; " +
-      "after the first start, used only to find members that have moved",
+      "members of a new cluster, including this node. Give a list, id=host:port,... or a " +
+      "pattern such as node-{1..3}:9081. A pattern also lets later nodes such as node-4 join. " +
+      "After the first start, this is used only to find members that have moved",
     join: "addresses of members of the running cluster to join; first start only",
     joinAs:
       "whether a joining node becomes a voter after catching up or remains a read-only learner",
@@ -45,17 +45,19 @@ export const SECTIONS = {
     foundWithout: "ids of initial members that were lost before the cluster was bootstrapped",
     zone: "failure domain of this node, such as an availability zone; free text",
     verifyIntervalMs:
-      "minimum time between two comparisons of the members' data, which run only after writes; the " +
-      "leader's value counts, and 0 turns off both them and the daily check of the page files",
+      "minimum time between two comparisons of the members' data. A comparison runs only after " +
+      "writes, and the leader's setting applies. 0 turns off the comparisons and the daily " +
+      "check of the page files",
     replaceAfterMs:
-      "how long a member must be unreachable before an empty node with its id may replace it " +
-      "or a standby learner may take over its vote; 0 allows only manual replacement",
+      "how long a member must be unreachable before it is replaced automatically. An empty node" +
+      " with the same id may then replace it, or a standby learner may take over its vote. 0 " +
+      "allows only manual replacement",
   },
   "raft.election": {
     electionTimeoutMs:
-      "how long a follower waits without hearing from the leader before it starts an " +
-      "election, multiplied by a random factor from 1 to 2; too low causes needless " +
-      "elections, too high slows failover",
+      "how long a follower waits without hearing from the leader before it starts an election. " +
+      "Each wait is multiplied by a random factor from 1 to 2. A low value causes needless " +
+      "elections, and a high value slows failover",
   },
   "raft.replication": {
     heartbeatIntervalMs:
@@ -84,9 +86,9 @@ export const SECTIONS = {
     proposalBytesMax:
       "maximum bytes appended to the log in one batch; a single larger write is appended alone",
     eagerEntries:
-      "number of queued writes that are appended to an idle log immediately instead of at " +
-      "the end of the event-loop iteration; a busy leader delays smaller batches until " +
-      "earlier writes commit, plus at most one commit latency",
+      "number of queued writes at which an idle leader appends them to the log at once, without" +
+      " waiting for the end of the event-loop iteration. A busy leader holds back a smaller " +
+      "batch until earlier writes commit, and then for at most the duration of one more commit",
     applySliceMs: "maximum time that applying entries may block the event loop",
   },
   "raft.backpressure": {
@@ -115,8 +117,9 @@ export const SECTIONS = {
       "bytes of log retained from before the latest checkpoint, so that slow or restarted " +
       "followers can catch up; adapts if not set",
     logBytesMax:
-      "log size at which the retained tail is deleted too; if that is not enough, writes are " +
-      "rejected until the next checkpoint; adapts if not set",
+      "maximum size of the log. At this size, the node deletes the log that it keeps for slow " +
+      "followers. If that is not enough, it rejects writes until the next checkpoint. Adapts if" +
+      " not set",
     logCacheBytes:
       "memory for caching entries that a member still needs; entries that do not fit are read from disk",
     segmentBytes:
@@ -124,7 +127,8 @@ export const SECTIONS = {
     batchBytesMax:
       "maximum bytes per disk write to the log; a single larger entry is written alone",
     sealAfterMs:
-      "idle time after which the last write to the log is marked as complete; 20 means 1000 without peers",
+      "idle time after which the last write to the log is marked as complete. A node without " +
+      "peers treats the default of 20 as 1000",
     spareSegmentsMax: "maximum number of old log files kept for reuse; adapts if not set",
   },
   "raft.membership": {
@@ -134,8 +138,8 @@ export const SECTIONS = {
   },
   "raft.watch": {
     watchesMax: "maximum number of open watches; further watches are rejected with RATE_LIMITED",
-    watchEventsMax: "maximum number of unread events per watch; one revision always fits",
-    watchBytesMax: "maximum bytes of unread events per watch; one revision always fits",
+    watchEventsMax: "maximum number of unread events per watch; a single revision may exceed it",
+    watchBytesMax: "maximum bytes of unread events per watch; a single revision may exceed it",
     watchSliceEvents:
       "number of historical events replayed to a watch before yielding to other work",
     watchProgressMs: "how often an idle watch reports the revision that it has reached",
@@ -143,31 +147,43 @@ export const SECTIONS = {
   store: {
     keyBytesMax: "maximum key size",
     valueBytesMax:
-      "maximum value size; two values and a key must fit in request_bytes_max and segment_bytes",
+      "maximum size of a value. If you raise it, request_bytes_max and segment_bytes must each " +
+      "still hold two values and a key",
     keysMax: "maximum number of keys; the default is no limit in practice",
     storeBytesMax:
-      "quota of the store, which limits the whole cluster; with 0, the disk is the limit",
+      "maximum size of the store, at which writes that add data fail with DISK_FULL. In a " +
+      "cluster, the lowest value of any member applies. With 0, only the disk limits the store",
     cacheBytes: "memory for cached pages and values",
     txnOperationsMax:
       "maximum number of operations (both branches combined), and of comparisons, in a transaction",
     leasesMax: "maximum number of leases",
-    historyEventsMax: "number of events in the history at which its oldest quarter is compacted",
-    historyBytesMax: "memory use of the history at which its oldest quarter is compacted",
+    historyEventsMax:
+      "maximum number of past changes in the history. At this limit, the oldest quarter of the " +
+      "history is deleted",
+    historyBytesMax:
+      "maximum memory for the history of past changes. At this limit, the oldest quarter of the" +
+      " history is deleted",
     historyRetentionMs:
       "how long overwritten and deleted values are retained; 0 means no time limit",
   },
   backup: {
-    backupTo: "directory or s3://bucket/prefix for continuous backup; set the same on all members",
+    backupTo:
+      "directory or s3://bucket/prefix for continuous backup; give every process and member the" +
+      " same value",
     backupLagMs:
-      "time within which a write reaches the target, at least 1000; 0 takes only full backups",
+      "how soon each write is uploaded to the backup target. The minimum is 1000. 0 turns " +
+      "continuous backup off, so that only full backups are taken",
     backupIntervalMs:
-      "time between full backups; an unchanged store is not saved again, and unless this is set, " +
-      "a store over 16 MiB waits up to a day for writes of half its size",
+      "time between full backups. An unchanged store is not saved again. If you do not set " +
+      "this, a store over 16 MiB is saved once the new writes add up to half of its size, or " +
+      "after a day",
     backupsKept:
-      "number of newest full backups to keep, with the writes after them; 0 deletes nothing",
-    backupDaysKept: "number of days (UTC) whose last backup is kept as well",
+      "number of the newest full backups to keep, together with the writes that followed them; " +
+      "0 keeps everything",
+    backupDaysKept: "number of days for which the last backup of each day (UTC) is also kept",
     backupKey:
-      "secret of at least 16 characters that encrypts backups and pieces; best set through the environment",
+      "secret of at least 16 characters that encrypts everything in the backup target; best set" +
+      " through the environment",
     backupEndpoint:
       "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
       "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
@@ -206,7 +222,8 @@ export const SECTIONS = {
     adminConnectionsPerAddressMax:
       "maximum number of connections to the admin port from one IP address",
     callsPerConnectionMax:
-      "maximum number of concurrent calls per connection; further calls queue in the client. With etcd, only memory limits them by default",
+      "maximum number of concurrent calls per connection; further calls queue in the client. If" +
+      " the etcd API is on and this is not set, only memory limits the calls",
     watchesPerConnectionMax:
       "maximum number of watches per connection; further watches are rejected with RATE_LIMITED",
     requestBytesMax:
@@ -235,10 +252,10 @@ export const SECTIONS = {
     dataDir: "data directory; created if it does not exist",
     adminListen: "HTTP address for health checks, metrics and the web console",
     console:
-      "what the web console offers: nothing (off), cluster status (status), also key " +
-      "browsing (readOnly), or also changes (full)",
+      "what the web console on the admin port offers. off disables it, status shows the " +
+      "cluster's status, readOnly also shows keys, and full also allows changes",
     requestTimeoutMs: "timeout for calls that do not set their own",
-    closeTimeoutMs: "how long a closing node waits for accepted calls to finish",
+    closeTimeoutMs: "how long a closing engine waits for running jobs, locks and calls to finish",
     logLevel:
       "minimum level of the JSON log lines that d-engine start writes to stderr; if not set, " +
       "it prints warnings and errors as plain text. Progress lines, such as ready, go to stdout, " +

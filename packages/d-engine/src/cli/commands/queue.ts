@@ -48,7 +48,7 @@ the rest.`;
 
 const YES = [
   "-y, --yes",
-  "do not ask before removing many jobs; only a terminal is asked",
+  "do not ask for confirmation before removing many jobs; without a terminal, the command never asks",
 ] as const;
 
 export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
@@ -95,7 +95,7 @@ function subcommand(queue: Command, verb: string, description: string): Command 
     .command(verb)
     .description(description)
     .argument("<name>", "name of the queue")
-    .option("--bullmq", "use BullMQ's queue, if one of d-engine/jobs has the same name");
+    .option("--bullmq", "choose the BullMQ queue if a d-engine/jobs queue has the same name");
 }
 
 function addShow(queue: Command, io: CliIo, finish: Finish): void {
@@ -128,15 +128,15 @@ const restarts = [
   {
     verb: "retry",
     repair: RETRY,
-    description: "put a failed job at the back of its queue, with all its attempts",
+    description: "put a failed job at the back of its queue, and give it all its attempts again",
     all: "retry every failed job, in the order in which they failed",
   },
   {
     verb: "run",
     repair: RUN_NOW,
     description:
-      "put a delayed, backing-off or sleeping job at the back of its queue; it keeps its place in its group",
-    all: "run every such job now",
+      "end the delay, backoff or sleep of a job; the job goes to the back of its queue, but keeps its position in its group",
+    all: "run every delayed, backing-off or sleeping job now",
   },
 ];
 
@@ -162,7 +162,7 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
 function addSend(queue: Command, io: CliIo, finish: Finish): void {
   const send = queue
     .command("send")
-    .description("send a signal to a job, whether or not it waits for it yet")
+    .description("send a signal to a job, even if the job is not waiting for the signal yet")
     .argument("<name>", "name of the queue")
     .argument("<id>", "job id")
     .argument("<signal>", "name that the job passes to waitFor")
