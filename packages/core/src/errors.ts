@@ -59,7 +59,7 @@ export const ENGINE_ERRORS = {
   NODE_REPLACED: { outcome: "rejected", retry: "elsewhere" },
   /** The revision has been compacted. The message gives the oldest available revision. */
   COMPACTED: { outcome: "rejected", retry: "never" },
-  /** A put asked to keep the key's lease or TTL, but the key does not exist. */
+  /** The job or queue does not exist, or a put with `keepLease` found no such key. */
   KEY_NOT_FOUND: { outcome: "rejected", retry: "never" },
   /** The lease was never granted, was revoked, or has expired. */
   LEASE_NOT_FOUND: { outcome: "rejected", retry: "never" },

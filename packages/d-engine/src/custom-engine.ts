@@ -97,6 +97,9 @@ export class CustomEngine<Result> extends EngineHandle {
    * synchronously, exactly once, and resolves to its result.
    *
    * @example
+   * const counter = new Counter();
+   * const storage = nodeFileStorage("./data");
+   * const engine = await EmbeddedEngine.startCustom({ storage, stateMachine: counter });
    * const total = await engine.read(() => counter.total, { consistency: "linearizable" });
    */
   async read<T>(

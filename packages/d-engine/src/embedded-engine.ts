@@ -54,7 +54,10 @@ import {
 import { skipTime } from "./skip-time.js";
 import { type StartArgument, startConfigOf } from "./start-config.js";
 
-/** The data directory and the settings. Only `dataDir` is required. */
+/**
+ * The data directory and the settings. Only `dataDir` is required. Besides the options below, it
+ * takes every setting of {@link EngineSettings} except `address`.
+ */
 export interface EngineConfig extends Omit<EngineSettingsInput, "address">, PortConfig, StartHooks {
   /** The data directory, created if it does not exist. Only one engine can open it at a time. */
   readonly dataDir: string;
@@ -273,9 +276,9 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    * @throws EngineError `INVALID_REQUEST` if `ms` is negative, or the engine is not from
    *   `startInMemory`
    * @example
-   * const { id } = await reminders.add({ to: "ann" }, { delayMs: 86_400_000 });
+   * const { id } = await mails.add({ to: "ann" }, { delayMs: 86_400_000 });
    * await engine.skipTime(86_400_000);
-   * await reminders.result(id);
+   * await mails.result(id);
    */
   skipTime(ms: number): Promise<void> {
     return skipTime(this.#date, this.#started.node.store, ms);

@@ -31,8 +31,10 @@ const checkOptions = declareCall("bullmqBackend", {
  * calls wait for it. Closing the engine first lets running jobs finish, as `Queue.work` describes.
  *
  * @example
+ * import { setDefaultBackendFactory, Worker } from "bullmq";
+ *
  * setDefaultBackendFactory(bullmqBackend(engine.client()));
- * new Worker("mails", send, { connection: {} });
+ * new Worker("mails", (job) => send(job.data), { connection: {} });
  */
 export function bullmqBackend(
   client: EngineClient | PromiseLike<EngineClient>,

@@ -56,6 +56,8 @@ const checkRateLimitStore = declareCall("rateLimitStore", {
  * write. The store never closes the client.
  *
  * @example
+ * import { rateLimit } from "express-rate-limit";
+ *
  * app.use(rateLimit({ windowMs: 60_000, limit: 100, store: rateLimitStore(client) }));
  */
 export function rateLimitStore(

@@ -42,6 +42,8 @@ const checkSessionStore = declareCall("sessionStore", {
  * expire with their cookies. The store never closes the client.
  *
  * @example
+ * import session from "express-session";
+ *
  * app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
  */
 export function sessionStore(

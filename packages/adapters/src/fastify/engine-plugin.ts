@@ -28,11 +28,14 @@ const checkPlugin = declareCall("enginePlugin", {
  * the example.
  *
  * @example
+ * import Fastify from "fastify";
+ *
  * declare module "fastify" {
  *   interface FastifyInstance {
  *     readonly engine: SharedEngine;
  *   }
  * }
+ * const app = Fastify();
  * await app.register(enginePlugin, { start: () => SharedEngine.start("./data") });
  * app.post("/invoices", () => withLock(app.engine.client(), "invoices", render));
  */

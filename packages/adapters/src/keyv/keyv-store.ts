@@ -49,6 +49,8 @@ const checkKeyvStore = declareCall("keyvStore", {
  * instance its own store. The store never closes the client.
  *
  * @example
+ * import Keyv from "keyv";
+ *
  * const cache = new Keyv({ store: keyvStore(client) });
  * await cache.set("user/7", { name: "Anna" }, 60_000);
  */

@@ -42,6 +42,8 @@ const checkForRootAsync = declareCall("EngineModule.forRootAsync", {
  * app has shut down.
  *
  * @example
+ * import { Module } from "@nestjs/common";
+ *
  * @Module({ imports: [EngineModule.forRoot(() => SharedEngine.start("./data"))] })
  * class AppModule {}
  */

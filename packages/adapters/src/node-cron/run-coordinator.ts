@@ -49,8 +49,10 @@ const checkRunCoordinator = declareCall("runCoordinator", {
  * A run is never started twice, even if its process dies partway through.
  *
  * @example
+ * import cron from "node-cron";
+ *
  * cron.setRunCoordinator(runCoordinator(client));
- * cron.schedule("0 3 * * *", cleanUp, { name: "cleanup", distributed: true });
+ * cron.schedule("0 3 * * *", () => deleteOldFiles(), { name: "cleanup", distributed: true });
  */
 export function runCoordinator(
   client: EngineClient,

@@ -42,7 +42,7 @@ type Routine<Result> = (signal: RedlockAbortSignal) => Promise<Result> | Result;
  *
  * @example
  * const redlock = new Redlock(client);
- * await redlock.using([sender, recipient], 5_000, async (signal) => {
+ * await redlock.using(["accounts/ann", "accounts/bob"], 5_000, async (signal) => {
  *   await transfer({ signal });
  * });
  */

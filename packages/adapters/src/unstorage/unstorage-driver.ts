@@ -65,6 +65,8 @@ const checkUnstorageDriver = declareCall("unstorageDriver", {
  * the client.
  *
  * @example
+ * import { createStorage } from "unstorage";
+ *
  * const storage = createStorage({ driver: unstorageDriver(client) });
  * await storage.watch((event, key) => console.log(event, key));
  */

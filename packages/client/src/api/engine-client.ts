@@ -15,9 +15,9 @@ import type { Lease } from "./kv/lease.js";
 /** Options for `put`. */
 export interface PutOptions extends CallOptions {
   /**
-   * Deletes the key after this many milliseconds of cluster time, unless it is overwritten first.
-   * The key never expires early, and it expires even if no client is connected. Cannot be combined
-   * with `lease`.
+   * Deletes the key after this many milliseconds, unless it is overwritten first. Only the time in
+   * which the engine runs counts; for a date, use `expiresAt`. The key never expires early, and it
+   * expires even if no client is connected. Cannot be combined with `lease`.
    *
    * A Rust d-engine server must be configured for TTLs first; otherwise this option makes the
    * server exit. See docs/migrating.md.
@@ -49,16 +49,27 @@ export interface PutOptions extends CallOptions {
 }
 
 /**
- * The key-value API, which is the same for an embedded engine and a remote cluster.
+ * Reads, writes and watches keys. The methods are the same for an engine in your process and for a
+ * remote cluster.
  *
- * Methods reject with `EngineError`, whose `outcome` says whether a failed write may still take
- * effect. Byte arrays that you pass in are copied immediately, and you own the arrays returned.
+ * Keys and values are strings or byte arrays. By default, a key may have 4 KiB and a value 1 MiB.
+ * The client copies the arrays that you pass in, and you may change the arrays that it returns.
+ *
+ * Methods reject with an `EngineError`. The error's `outcome` says whether a failed write may still
+ * take effect.
  */
 export interface EngineClient extends KvOperations, AsyncDisposable {
   /**
-   * Sets a key and clears its previous lease or TTL, unless `keepLease` is set. Resolves once the
-   * write is durable on a majority and applied. Rejects with `LEASE_NOT_FOUND` if the given lease
-   * has ended.
+   * Sets the value of a key. Resolves once the write is on disk, which in a cluster means on a
+   * majority of the voting nodes. The key loses its previous expiry or lease, unless you set
+   * `keepLease`.
+   *
+   * @example
+   * await client.put("greeting", "hello");
+   * await client.put("codes/ann", "482913", { ttlMs: 60_000 }); // deleted after a minute
+   * @throws EngineError `INVALID_REQUEST` if the key is empty, or the key or value is too large;
+   *   `DISK_FULL` if the store is full; `LEASE_NOT_FOUND` if `lease` has ended; `OUTCOME_UNKNOWN`
+   *   if the write was sent but got no response within `timeoutMs`
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
   /** Deletes a key. Resolves to whether it existed, or to `undefined` on a Rust server. */
@@ -74,7 +85,16 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
     value: Bytes,
     options?: CallOptions,
   ): Promise<boolean>;
-  /** Returns the value of a key, or `undefined` if the key does not exist. */
+  /**
+   * Returns the value of a key as bytes, or `undefined` if the key does not exist. By default, the
+   * read sees every write that had resolved before the call. For text, use `getString`.
+   *
+   * @example
+   * const bytes = await client.get("avatars/ann");
+   * console.log(bytes === undefined ? "no avatar" : `${bytes.length} bytes`);
+   * @throws EngineError `INVALID_REQUEST` if the key is empty; `CLUSTER_UNAVAILABLE` if a cluster
+   *   has no leader within `timeoutMs`; `CLOSED` if the client or engine is closed
+   */
   get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined>;
   /** Reads the value of a key as UTF-8 text. */
   getString(key: Bytes, options?: ReadOptions): Promise<string | undefined>;

@@ -46,30 +46,26 @@ const checkRunAsLeader = declareCall("runAsLeader", {
 });
 
 /**
- * Runs `work` while this process is the leader of the election `name`. Call it in every process
- * that can do the work: one runs it while the others stand by.
+ * Runs `work` in one process at a time. Call it with the same `name` in every process that can do
+ * the work. One process becomes the leader and runs `work`, while the others wait. If the leader
+ * dies, another process takes over within about `ttlMs`, which is 10 seconds by default.
  *
- * If this process loses leadership while `work` is running, the signal passed to `work` aborts
- * before another process can lead (see `Held` for the exceptions). Once `work` has finished, the
- * process becomes a candidate again. It also keeps retrying while no node is reachable.
+ * The call resolves to the result of `work`, or rejects with its error. Pass the `signal` that
+ * `work` receives to everything that `work` calls. That signal aborts in these cases:
  *
- * Resolves or rejects with the outcome of `work`, unless leadership was lost. If `options.signal`
- * aborts while the process is waiting, the call rejects with the signal's reason. If it aborts
- * while `work` is running, the abort is forwarded to `work`, whose outcome is returned.
- *
- * Closing the engine is a normal end. The signal aborts, `engine.close()` waits for `work`, and
- * leadership passes on at once. The call then resolves to the result of `work`, or to `undefined`
- * if this process was waiting or `work` rejected because of the abort.
+ * - This process loses the leadership. The signal aborts before another process can lead; see
+ *   `Held` for the exceptions. Once `work` has ended, this process waits to lead again, and the
+ *   call stays pending. It also keeps trying while no node is reachable.
+ * - `options.signal` aborts. The call still ends with the result or error of `work`. If this
+ *   process was only waiting, the call rejects with the signal's reason.
+ * - The engine closes. `engine.close()` waits for `work`, and another process takes over at once.
+ *   The call resolves to the result of `work`. It resolves to `undefined` if this process was only
+ *   waiting, or if `work` rejected because of the abort.
  *
  * @example
- * await runAsLeader(
- *   client,
- *   "reports",
- *   async ({ signal, token }) => {
- *     while (!signal.aborted) await writeNextReport({ signal, fencingToken: token });
- *   },
- *   { value: "10.0.0.7:8080", signal: shutdown.signal },
- * );
+ * await runAsLeader(client, "reports", async ({ signal, token }) => {
+ *   while (!signal.aborted) await writeNextReport({ signal, fencingToken: token });
+ * });
  * @throws EngineError on errors that a retry cannot fix, such as missing permissions
  */
 export async function runAsLeader<T>(

@@ -11,27 +11,30 @@ const checkAcquireLock = declareCall("acquireLock", { ...recipeChecks, options }
 const checkTryLock = declareCall("tryLock", { ...recipeChecks, options });
 
 /**
- * Runs `work` while holding the lock `name`, which only one process can hold at a time. Waiters get
- * the lock in the order they asked for it. A free lock takes one round trip to acquire and one to
- * release, plus one for the client's first lease. Waiting involves no polling. On one machine, the
- * release does not wait for the disk; if the host dies just then, this process repeats it.
+ * Waits for the lock `name`, runs `work`, and releases the lock. Only one caller holds a lock at a
+ * time, across all processes. Callers get the lock in the order in which they asked for it. They
+ * wait without a limit, unless you set `timeoutMs` in milliseconds.
  *
- * Resolves or rejects with the outcome of `work`. If the lock was lost before `work` finished,
- * rejects with `LOCK_LOST` even if `work` succeeded. The lock is not reentrant: `work` deadlocks if
- * it requests the same lock.
+ * Resolves to the result of `work`, or rejects with its error. The lock is not reentrant: if `work`
+ * asks for the same lock, it deadlocks.
  *
- * Pass `lock.signal` to everything that `work` calls. Unless this process is frozen, the signal
- * aborts before another process can get the lock. See `Held` for how to protect other systems with
- * `lock.token`.
+ * A process can lose a lock, for example if it is frozen for about `ttlMs` (10 seconds by default).
+ * `withLock` then rejects with `LOCK_LOST`, even if `work` has succeeded. Pass `lock.signal` to
+ * everything that `work` calls. Unless the process is frozen, that signal aborts before another
+ * process can get the lock. `Held` explains how `lock.token` protects other systems.
+ *
+ * A free lock takes one round trip to acquire and one to release. A client's first lock takes one
+ * more, for a lease. Waiting involves no polling. On one machine, the release does not wait for the
+ * disk. If the host dies before the release is on disk, this process releases the lock again.
  *
  * @example
  * await withLock(client, "invoices", async (lock) => {
  *   const invoices = await render({ signal: lock.signal });
- *   await archive.upload(invoices, { fencingToken: lock.token });
+ *   await upload(invoices, { fencingToken: lock.token });
  *   await lock.put("invoices/last", "2026-11");
  * });
- * @throws EngineError `WAIT_TIMEOUT`, `LOCK_LOST`, or the error with which the cluster rejects the
- *   request
+ * @throws EngineError `WAIT_TIMEOUT` after `timeoutMs`; `LOCK_LOST` if the lock was lost before
+ *   `work` finished; or the error with which the engine rejects the request
  */
 export async function withLock<T>(
   client: CoordinationClient,

@@ -12,9 +12,9 @@ const checkMap = declareCall("map", { client: isClient, prefix: isText, options:
  *
  * @throws EngineError `INVALID_REQUEST` if the prefix is empty or a limit is invalid
  * @example
- * await using flags = map<{ enabled: boolean }>(client, "flags/", { schema });
+ * await using flags = map<{ enabled: boolean }>(client, "flags/");
  * await flags.ready();
- * if (flags.get("dark-mode")?.enabled) paintBlack();
+ * if (flags.get("dark-mode")?.enabled) console.log("dark mode is on");
  * for await (const { changes } of flags.changes()) console.log(changes);
  */
 export function map<T>(

@@ -52,6 +52,8 @@ const checkOnlyOne = declareCall("onlyOne", {
  * that, take a lock inside `work` or use `schedule`.
  *
  * @example
+ * import { Cron } from "croner";
+ *
  * const cleanUp = onlyOne(client, "cleanup", () => deleteOldFiles(), { withinMs: 30_000 });
  * new Cron("0 3 * * *", cleanUp); // or cron, node-schedule, @nestjs/schedule …
  * setInterval(onlyOne(client, "report", () => sendReport()), 60_000);

@@ -89,8 +89,11 @@ export interface RecordWatch<T> extends AsyncIterableIterator<RecordEvent<T>, un
 export interface UpdateOptions extends TransactOptions, TransactionPutOptions {}
 
 /**
- * The JSON records under a key prefix. `Input` differs from `Output` only if the schema transforms
- * values. The schema's output is stored if it reads back unchanged, and otherwise its input.
+ * The JSON records under a key prefix.
+ *
+ * `Input` is the type that you write, and `Output` is the type that you read. They differ only if
+ * the schema transforms values. A write stores the transformed value if reading that value would
+ * give the same value again. Otherwise it stores the value that you passed.
  *
  * Methods reject like those of the client, and with `INVALID_REQUEST` for a value that fails the
  * schema or that JSON cannot hold, such as `NaN` or a `Map`.
@@ -107,13 +110,17 @@ export interface Records<Output, Input = Output> {
    * const [ann, bob] = await users.getMany(["ann", "bob"]);
    */
   getMany(keys: readonly string[], options?: ReadOptions): Promise<(Output | undefined)[]>;
-  /** Creates or replaces a record, including fields that the schema does not know. See `update`. */
+  /**
+   * Creates a record, or replaces the whole record. Stored fields that the schema does not know are
+   * lost; `update` keeps them.
+   */
   put(key: string, value: Input, options?: PutOptions): Promise<PutResult>;
   /** Deletes a record. Resolves to whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean>;
   /**
    * Reads all records, or the selected ones. A page reads only its own records, however many there
-   * are. Writes between two pages never make a record that stays appear twice or go missing.
+   * are. A record that exists the whole time appears on exactly one page, even if other records
+   * change between two pages.
    *
    * @throws EngineError `INVALID_REQUEST` if `cursor` is damaged or belongs to another list
    * @example
@@ -137,7 +144,9 @@ export interface Records<Output, Input = Output> {
    * `break` and closing the client end the loop. `signal` makes it throw the signal's reason.
    *
    * @example
-   * for await (const upload of uploads.follow(id, { signal })) send(upload?.state ?? "deleted");
+   * for await (const upload of uploads.follow(id, { signal })) {
+   *   console.log(upload?.state ?? "deleted");
+   * }
    */
   follow(
     key: string,

@@ -108,15 +108,18 @@ const check = {
 };
 
 /**
- * Returns the JSON records whose keys start with `prefix`. Nothing is cached or kept open: every
- * call goes to the store. For a local copy with synchronous reads, use `map`.
+ * Returns a collection of JSON values, which are stored under keys that start with `prefix`. With
+ * the option `schema`, values are validated and get their type from the schema.
+ *
+ * Every call goes to the store, so there is nothing to close. For a local copy with synchronous
+ * reads, use `map`.
  *
  * @example
  * const users = records(client, "users/", { schema: z.object({ logins: z.number() }) });
  * await users.put("ann", { logins: 0 });
  * await users.update("ann", (user) => ({ logins: (user?.logins ?? 0) + 1 }));
  * for (const { key, value } of (await users.list()).entries) console.log(key, value.logins);
- * @throws EngineError `INVALID_REQUEST` for invalid arguments
+ * @throws EngineError `INVALID_REQUEST` if the prefix or an option is invalid
  */
 export function records<Output = ReturnType<typeof JSON.parse>, Input = Output>(
   client: CoordinationClient,

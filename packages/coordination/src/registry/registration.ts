@@ -34,7 +34,7 @@ export interface RegistrationSetup {
  * after a restart, this one yields: `state` becomes `replaced` and `ended` aborts.
  *
  * @example
- * await using me = await register(client, "api", "api-1", { url: "http://10.0.0.7:8080" });
+ * await using me = await register(client, "api", "api-2", { url: "http://10.0.0.8:8080" });
  * me.ended.addEventListener("abort", () => process.exit(1));
  */
 export class Registration<T> implements AsyncDisposable {

@@ -94,25 +94,29 @@ const checkSchedule = declareCall("schedule", {
 });
 
 /**
- * Runs `work` on a cron schedule, by default at most once per scheduled time across the whole
- * cluster. Call it in every process that can do the work; each run goes to the first process that
- * claims it. A run that comes due waits for the current one, unless that has exceeded `timeoutMs`.
- * A new schedule starts at its next scheduled time.
+ * Runs `work` at the times of a cron expression, which are in UTC unless you set `timezone`. Call
+ * it with the same `name` in every process that can do the work. Each run happens in only one of
+ * those processes. A new schedule first runs at its next scheduled time.
  *
- * With `missed: "skip"`, each run starts at most once. With `missed: "run"`, a run is restarted
- * until `work` resolves or rejects in some process. Each process uses its own clock, so a process
- * with a fast clock runs early, and that run is not repeated at the correct time. If you change the
- * expression or time zone, the new times apply from the first call that uses them.
+ * A run is missed if no process is up at its time. By default, a missed run is skipped, and a run
+ * whose process dies is not repeated. With `missed: "run"`, the schedule catches up with one run.
+ * It also restarts a run until `work` has resolved or rejected in some process.
  *
- * `run.signal` aborts before another process can start the next run (see `Held` for the
- * exceptions). Send `run.token` to other systems so that they can reject stale runs.
+ * A run that comes due waits for the previous run to end, unless the previous run has exceeded
+ * `timeoutMs` (one day by default). `run.signal` aborts before another process can start the next
+ * run; see `Held` for the exceptions. Send `run.token` to other systems so that they can reject
+ * stale runs.
  *
- * Closing the schedule or its engine aborts the signal and waits for the run. The run counts as
- * finished unless the work saw the abort, or was waiting on the signal when it came.
+ * Closing the schedule or its engine aborts `run.signal` and waits for the run. The run counts as
+ * unfinished if `work` saw the abort, or was waiting on the signal at that moment.
+ *
+ * Each process uses its own clock. A process whose clock is fast starts a run early, and that run
+ * is not repeated at the correct time. If you change the expression or the time zone, the new times
+ * apply from the first call that uses them.
  *
  * @example
  * await using nightly = schedule(client, "cleanup", "0 3 * * *", async ({ signal, token }) => {
- *   await cleanUp({ signal, fencingToken: token });
+ *   await deleteOldFiles({ signal, fencingToken: token });
  * }, { timezone: "Europe/Berlin", missed: "run" });
  * @throws EngineError `INVALID_REQUEST` if the name, expression, time zone or a numeric option is
  *   invalid

@@ -38,14 +38,19 @@ const callMsMin = 2_000;
 const ceilingMs = { first: 2, max: 500 };
 
 /**
- * Runs `work` as a serializable transaction and resolves to its result. Its writes are committed
- * atomically if nothing that it read has changed, including ranges and missing keys. Otherwise
- * `work` runs again after a short, random delay, so it must have no other side effects. If `work`
- * throws, nothing is written.
+ * Runs `work` as a transaction, and resolves to its result. All writes through `tx` are committed
+ * together. If `work` throws, nothing is written.
  *
- * A transaction may read up to `txnOperationsMax` keys (10,000 by default; a range of any size
- * counts as two) and write as many. It is never retried if its commit may have taken effect. With
- * a `SharedEngine` or a session, a commit is in doubt only if the engine stays unreachable.
+ * Transactions are serializable: they act as if they ran one after another. If something that
+ * `work` has read changes before the commit, `work` runs again after a short, random delay. That
+ * includes ranges, and keys that were missing. So `work` must have no side effects except through
+ * `tx`. The retries end after `timeoutMs`, which is 30 seconds by default.
+ *
+ * By default, a transaction may read 10,000 keys and write 10,000 keys; see the setting
+ * `txnOperationsMax`. A range counts as two keys, whatever its size.
+ *
+ * A transaction is never retried if its commit may have taken effect. With a `SharedEngine` or a
+ * session, the outcome of a commit is unknown only if the engine stays unreachable.
  *
  * @example
  * await transact(client, async (tx) => {

@@ -17,9 +17,9 @@ import { type DirectoryUse, useDirectory } from "./process-directories.js";
 /** The settings of an `EmbeddedEngine`, plus options for sharing the directory. */
 export interface SharedConfig extends EngineConfig {
   /**
-   * Whether this process may host the engine. Turning it off in a short-lived process spares the
-   * others a takeover when it exits, but `start` then fails while no other process has the
-   * directory open. Leave it on in scripts that must work while the application is down.
+   * Whether this process may become the host. With `false`, `start` fails unless another process
+   * has the directory open. That suits a short-lived process, because no other process has to take
+   * over when it exits. Leave it `true` in a script that must work while the application is down.
    * @defaultValue true
    */
   readonly mayHost?: boolean;
@@ -36,22 +36,20 @@ export interface SharedConfig extends EngineConfig {
    */
   readonly localReads?: boolean;
   /**
-   * Whether processes other than the host write through an exactly-once session, so that no write
-   * has an unknown outcome when the host dies.
+   * Whether a guest resends the writes that were in flight when the host died. Each write is still
+   * applied exactly once. With `false`, such a write rejects with `OUTCOME_UNKNOWN`.
    * @defaultValue true
    */
   readonly exactlyOnce?: boolean;
 }
 
 /**
- * An engine that several processes on one machine use through the same directory. One process hosts
- * it, and the others reach it through a socket in the directory. When the host exits or crashes,
- * another process takes over. This is the engine to start with, even for a single process.
+ * An engine that any number of processes on one machine can start on the same data directory. Start
+ * with this engine, even if you have a single process.
  *
- * @example
- * // The same line in every process:
- * await using engine = await SharedEngine.start("./data");
- * await engine.client().put("greeting", "hello");
+ * One of the processes is the host, which opens the files. The others are guests, which reach the
+ * host through a socket in the directory. When the host exits or crashes, a guest takes over. Calls
+ * wait meanwhile, watches resume where they left off, and leases, locks and sessions are kept.
  */
 export class SharedEngine extends EngineProxy implements Engine {
   readonly #election: HostElection;
@@ -72,15 +70,23 @@ export class SharedEngine extends EngineProxy implements Engine {
   }
 
   /**
-   * Opens the directory and resolves when calls can be served, whichever process hosts the engine.
-   * Repeated calls in one process, as when a development server reloads modules, share one engine
-   * with the settings of the first call.
+   * Opens the data directory, and creates it if it does not exist. Resolves when the engine can
+   * serve calls. Call this in every process of your application.
    *
-   * @param config the data directory as a path or `file:` URL, or an object with the directory and the settings
-   * @param settings the settings, if `config` is a path
-   * @throws EngineError the same errors as `EmbeddedEngine.start` if this process must host the
-   *   engine and cannot; `DATA_DIR_LOCKED` if the host is unresponsive or on another machine;
-   *   `STORAGE_PERMISSION_DENIED` if the host runs as another user
+   * A second call in the same process shares the engine of the first call, and keeps the settings
+   * of the first call. So a development server can reload your modules safely.
+   *
+   * @example
+   * await using engine = await SharedEngine.start("./data", { closeTimeoutMs: 30_000 });
+   * await engine.client().put("greeting", "hello");
+   * @param config The data directory as a path or a `file:` URL, or an object with `dataDir` and
+   *   the settings.
+   * @param settings The settings, if `config` is a path or a URL. Names that end in `Ms` take
+   *   milliseconds.
+   * @throws EngineError `INVALID_REQUEST` if a setting is invalid; `DATA_DIR_LOCKED` if the host
+   *   does not respond or is on another machine; `STORAGE_PERMISSION_DENIED` if the host runs as
+   *   another user. A process that becomes the host can also get the errors of
+   *   `EmbeddedEngine.start`, such as `DATA_CORRUPTION` and `DISK_FULL`.
    */
   static async start(
     config: StartArgument<SharedConfig>,

@@ -14,11 +14,15 @@ export interface JobAttempt<Data> {
 
 /** A job of a batch. It is a `Job` without steps. */
 export interface BatchJob<Data> extends JobAttempt<Data> {
-  /** A fencing token, which is greater for every later attempt. */
+  /**
+   * A fencing token: a number that is greater for every later attempt. Another system can use it to
+   * reject the requests of an earlier attempt.
+   */
   readonly token: number;
   /**
-   * Aborts before another worker can get the job: when the worker loses its lease or stops draining,
-   * or when the job times out, is canceled, or gives up its slot to wait.
+   * Tells the handler to stop. It aborts before another worker can get the job. That happens when
+   * the job times out, is canceled or starts to wait, when the worker loses its lease, and when a
+   * closing worker stops waiting for the job.
    */
   readonly signal: AbortSignal;
   /**
@@ -38,14 +42,22 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
 }
 
 /**
- * The job that a handler runs. After a failure or a wait, the handler starts again from the top, and
- * its finished steps return what they have stored. A job may have 1,000 steps, each with a name of its
- * own of up to 400 bytes. Breaking these rules fails the job without a retry.
+ * The job that a handler runs.
+ *
+ * A handler can divide its work into steps. After a failure or a wait, the handler starts again
+ * from the top. A finished step does not run again, but returns its stored result.
+ *
+ * A job may have up to 1,000 steps. Each step needs a different name of up to 400 bytes. A job that
+ * breaks these rules fails without a retry.
  */
 export interface Job<Data> extends BatchJob<Data> {
   /**
-   * Runs `work` and stores its result, unless a result is stored already. The result is JSON of up to
-   * 1 MB, and 16 MiB for all steps. If `work` throws, nothing is stored and the name is free again.
+   * Runs `work`, stores its result under `name`, and returns the result. If the job has already
+   * stored a result under `name`, returns that result without running `work`. If the process dies
+   * before the result is stored, `work` runs again.
+   *
+   * A result is JSON of up to 1 MB. All results of a job may have 16 MiB together. If `work`
+   * throws, nothing is stored, and you may call `step` with the same name again.
    *
    * @example
    * const receipt = await job.step("charge", () => charge(job.data.card), {
@@ -59,7 +71,8 @@ export interface Job<Data> extends BatchJob<Data> {
     options?: StepOptions<Value>,
   ): Promise<Value>;
   /**
-   * Waits for `delayMs` milliseconds, up to 100 years, without a slot and without using an attempt.
+   * Pauses the job for `delayMs` milliseconds, up to 100 years. The worker runs other jobs
+   * meanwhile, and the pause does not count as an attempt.
    *
    * @example
    * await job.sleep("cool-off", 24 * 3_600_000);
@@ -67,18 +80,19 @@ export interface Job<Data> extends BatchJob<Data> {
   sleep(name: string, delayMs: number): Promise<void>;
   /**
    * Waits for the value of `queue.send(id, name, value)`, which may have come earlier. Resolves to
-   * `undefined` after `timeoutMs`. The job needs no slot meanwhile, and uses no attempt.
+   * `undefined` after `timeoutMs`. The worker runs other jobs meanwhile, and the wait does not
+   * count as an attempt.
    *
    * @example
    * const approval = await job.waitFor("approved", { timeoutMs: 7 * 24 * 3_600_000 });
-   * if (approval === undefined) return "expired";
+   * if (approval === undefined) throw new PermanentFailure("not approved within a week");
    */
   waitFor<Value = unknown>(name: string, options?: WaitForOptions): Promise<Value | undefined>;
   /**
    * Adds a job to a queue exactly once, and waits for its result as `children` does.
    *
    * @example
-   * const url = await job.child("thumbnail", thumbnails, { path: job.data.path });
+   * const url = await job.child("thumbnail", images, { path: job.data.path });
    * @throws JobFailedError if the child has failed or was canceled
    */
   child<ChildData, Result = unknown>(
@@ -88,9 +102,10 @@ export interface Job<Data> extends BatchJob<Data> {
     options?: ChildOptions,
   ): Promise<Result>;
   /**
-   * Adds up to 100,000 jobs to a queue exactly once, waits without a slot until all have ended, and
-   * returns their results in order. These may have 32 MiB together, in equal shares. When this job
-   * ends in any way, its unfinished children are canceled.
+   * Adds up to 100,000 child jobs to a queue exactly once, waits until all have ended, and returns
+   * their results in order. The worker runs other jobs meanwhile. Each child's result may take 32
+   * MiB divided by the number of children. When this job ends for any reason, its unfinished
+   * children are canceled.
    *
    * @example
    * const sizes = await job.children("resize", images, paths.map((path) => ({ data: { path } })));

@@ -29,15 +29,17 @@ export type JobDefaults = Pick<
 /** The options of one job. */
 export interface JobOptions {
   /**
-   * The job's id, up to 400 bytes. While a job with this id is unfinished or kept, `add` does nothing.
+   * The job's id, up to 400 bytes. `add` does nothing while the queue has a job with this id, even
+   * a finished job that it still keeps.
    * @defaultValue a new, unique id
    */
   readonly id?: string;
   /** Refuses `id` for this many milliseconds after the job finishes, even if it is removed. */
   readonly uniqueForMs?: number;
   /**
-   * A key of up to 400 bytes. If a job with this key is still to run, `add` replaces its data instead
-   * of adding another. If one is running, the new job waits for it. Cannot be combined with `id`.
+   * A key of up to 400 bytes. If a job with this key has not started yet, `add` replaces that job's
+   * data and adds no job. If a job with this key is running, the new job waits until the running
+   * job has ended. Cannot be combined with `id`.
    */
   readonly dedupe?: string;
   /** With `dedupe`: starts the job once no `add` with its key has come for this many milliseconds. */
@@ -67,8 +69,9 @@ export interface JobOptions {
    */
   readonly attempts?: number;
   /**
-   * The delay before a retry, in milliseconds. It doubles from `firstMs` up to `maxMs`, and jitter
-   * shortens it by up to half. With `fixedMs` instead, it is always exactly that long.
+   * The delay before a retry, in milliseconds. The delay starts at `firstMs` and doubles with each
+   * retry, up to `maxMs`. Each delay is shortened by a random amount of up to half. With `fixedMs`
+   * instead, every delay is exactly `fixedMs`.
    * @defaultValue 1 second to 1 hour
    */
   readonly backoff?: {

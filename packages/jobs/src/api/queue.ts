@@ -75,14 +75,17 @@ import type {
 import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
 
 /**
- * Returns the job queue `name`. Delivery is at least once: a job runs again if its worker dies, so
- * make the handler idempotent. The queue needs no setup and no closing.
+ * Returns the job queue with this name. Every process that uses the name gets the same jobs. A
+ * queue needs no setup and no closing.
+ *
+ * A job runs again if its worker dies. So write your handler in such a way that running it twice
+ * does no harm.
  *
  * @example
  * const mails = queue<{ to: string }>(engine.client(), "mails");
  * await mails.add({ to: "ann@example.com" });
- * await using worker = mails.work((job) => send(job.data.to), { concurrency: 8 });
- * @throws EngineError `INVALID_REQUEST` if the name is empty or too long
+ * await using worker = mails.work((job) => send(job.data), { concurrency: 8 });
+ * @throws EngineError `INVALID_REQUEST` if the name is empty or too long, or an option is invalid
  */
 export function queue<Data = unknown, Result = unknown>(
   client: EngineClient,
@@ -94,8 +97,9 @@ export function queue<Data = unknown, Result = unknown>(
 }
 
 /**
- * A job queue. Each of its writes is applied exactly once, and rejects with the outcome `unknown`
- * only if the store stays unreachable for 30 seconds.
+ * A job queue, as `queue` returns it. Each change that you make through a queue is applied exactly
+ * once. A call rejects with the outcome `unknown` only if the store stays unreachable for 30
+ * seconds.
  */
 export class Queue<Data = unknown, Result = unknown> {
   readonly name: string;
@@ -113,8 +117,9 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Adds a job, and resolves once it is durable. With `tx`, it is stored when that transaction
-   * commits.
+   * Adds a job, and resolves to `{ id, added }` once the job is on disk. `data` is JSON of up to 1
+   * MiB. The job starts as soon as a worker is free, or after `delayMs` milliseconds. With the
+   * option `tx`, the job is stored when that transaction commits.
    *
    * @example
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
@@ -136,7 +141,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * after the first part rejects with `OUTCOME_UNKNOWN`, which says how many were stored.
    *
    * @example
-   * await mails.addMany(users.map((user) => ({ data: { to: user.email }, id: user.id })));
+   * const addresses = ["ann@example.com", "bob@example.com"];
+   * await mails.addMany(addresses.map((to) => ({ data: { to }, id: `welcome-${to}` })));
    * @throws EngineError as `add` does
    */
   async addMany(jobs: readonly NewJob<Data>[], options?: AddManyOptions): Promise<AddResult[]> {
@@ -150,17 +156,24 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Starts a worker, which calls `handler` for each job until it is closed. Closing the engine
-   * closes its workers first, and gives running jobs until 1.5 seconds before the end of its
-   * `closeTimeoutMs`, or half of that time if that is longer.
+   * Starts a worker, which calls `handler` for each job until you close the worker. The worker runs
+   * one job at a time, unless you set `concurrency`. The handler's return value becomes the job's
+   * result. If the handler throws, the job is retried after a delay, up to 5 attempts in all by
+   * default.
    *
-   * `handler` may be the URL or path of a file whose default export is the handler. It then runs in
-   * threads or child processes; see `isolation`. If the file cannot be loaded for a job, the worker
-   * hands the job back without counting the attempt, and stops with the error in `closed`.
+   * Closing the engine closes its workers first. Running jobs then get 3.5 seconds to finish. To
+   * give them longer, raise the engine's `closeTimeoutMs`, which is 5 seconds by default. The last
+   * 1.5 seconds of `closeTimeoutMs` are reserved for returning unfinished jobs to the queue. If
+   * `closeTimeoutMs` is under 3 seconds, its second half is reserved instead.
+   *
+   * `handler` may also be the URL or path of a file whose default export is the handler. That
+   * handler runs in threads or child processes; see the option `isolation`. If the file cannot be
+   * loaded, the worker returns the job to the queue without counting the attempt. The worker then
+   * stops, and `worker.closed` resolves with the error.
    *
    * @example
    * await using worker = mails.work(async (job) => {
-   *   await send(job.data.to, { idempotencyKey: job.id, signal: job.signal });
+   *   await send(job.data, { idempotencyKey: job.id, signal: job.signal });
    * });
    * await using resizer = images.work(new URL("./resize.mjs", import.meta.url), { concurrency: 4 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or `handler` is a file and d-engine
@@ -200,12 +213,17 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Delivers a value to the job's `waitFor` with this name, whether or not the job has got there yet.
-   * The value is JSON of up to 1 MB, and `undefined` arrives as `null`. Resolves to false, and stores
-   * nothing, if the job does not exist or has finished, has got this signal before, or its wait has timed out.
+   * Sends a signal to a job. The job receives `value` from its call of `job.waitFor(name)`, even if
+   * it makes that call later. The value is JSON of up to 1 MB, and `undefined` arrives as `null`.
+   *
+   * Resolves to false, and stores nothing, in these cases:
+   *
+   * - The job does not exist, or has finished.
+   * - The job has already received a signal with this name.
+   * - The job's wait for this signal has timed out.
    *
    * @example
-   * if (!(await uploads.send(id, "approved", { by: "ann" }))) console.log("too late");
+   * if (!(await videos.send(id, "approved", { by: "ann" }))) console.log("too late");
    * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has 1,000 signals;
    *   `DISK_FULL`; `VERSION_MISMATCH` if the worker that runs the job is too old to support signals
    */
@@ -243,7 +261,7 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * const status = await mails.status();
-   * if (status?.reason?.kind === "no-worker") alert(status.reason.message);
+   * if (status?.reason?.kind === "no-worker") console.warn(status.reason.message);
    */
   status(): Promise<QueueStatus | undefined> {
     return readStatus(this.#store);
@@ -267,7 +285,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * gets only the newest. It ends after yielding the job as `completed` or `failed`.
    *
    * @example
-   * for await (const job of uploads.follow(id)) console.log(job.state, job.progress);
+   * for await (const job of videos.follow(id)) console.log(job.state, job.progress);
    * @throws EngineError `KEY_NOT_FOUND` if the job does not exist or is canceled; `CLOSED`
    */
   follow(id: string, options?: FollowOptions): AsyncIterableIterator<JobInfo<Data, Result>> {
@@ -281,7 +299,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * Yields the changes to all jobs of the queue from now on, in order, whichever process makes them.
    *
    * @example
-   * for await (const event of mails.events()) if (event.kind === "failed") alert(event.id);
+   * for await (const event of mails.events()) if (event.kind === "failed") console.warn(event.id);
    */
   events(options?: FollowOptions): JobEvents<Result> {
     checkEvents({ options });
@@ -323,9 +341,9 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Removes an unfinished job. If it is running, its signal aborts, and it is removed without its
-   * `onComplete` writes when the handler ends, or after five seconds. Its unfinished children are
-   * canceled too. Resolves to false if there is no such job.
+   * Removes an unfinished job, and cancels its unfinished children. If the job is running,
+   * `job.signal` aborts. The job is then removed when the handler ends, or after five seconds, and
+   * its `onComplete` writes are dropped. Resolves to false if there is no such job.
    */
   cancel(id: string, options?: ChangeOptions): Promise<boolean> {
     return this.#changeJob("cancel", id, cancelJob, options);
@@ -337,17 +355,21 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Puts a failed job at the back of the queue with all its attempts, even if the queue is full. It
-   * keeps its finished steps, and children that have made it fail run again. Resolves to false if there
-   * is no failed job with this id, or an unfinished job with its `dedupe` key has newer data.
+   * Puts a failed job at the back of the queue, even if the queue is full. The job gets all its
+   * attempts again, and keeps its finished steps. If it failed because of children, those children
+   * run again.
+   *
+   * Resolves to false if there is no failed job with this id. It also resolves to false if an
+   * unfinished job with the same `dedupe` key has newer data.
    */
   retry(id: string): Promise<boolean> {
     return this.#changeJob("retry", id, retryJob);
   }
 
   /**
-   * Puts a job that is delayed, backing off or sleeping at the back of the queue. Resolves to false if
-   * there is no such job. One that waits for a signal, for children or for another job is left alone.
+   * Puts a job that is delayed, backing off or sleeping at the back of the queue. Resolves to false
+   * if there is no such job. A job that waits for a signal, for children or for another job is not
+   * moved.
    */
   runNow(id: string): Promise<boolean> {
     return this.#changeJob("runNow", id, runNow);

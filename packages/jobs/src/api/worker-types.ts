@@ -25,15 +25,18 @@ export interface WorkOptions<Data> {
    */
   readonly isolation?: "thread" | "process";
   /**
-   * The TTL of the worker's lease in milliseconds, from 1,000 to one day. The jobs of a frozen or
-   * unreachable worker run again after this long. If you set it, so do those of a worker whose event
-   * loop is blocked. By default such a worker keeps its jobs, unless it uses `connect` or a cluster.
+   * How long a worker may be frozen or unreachable before its jobs run again, in milliseconds, from
+   * 1,000 to one day.
+   *
+   * By default, a worker whose event loop is blocked keeps its jobs. It loses them after `ttlMs`
+   * only if you set this option, or if the worker uses `connect` or a cluster.
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
   /**
-   * Called for every attempt that fails, including those of dead workers that this one recovers.
-   * `isFinal` says that the job is now `failed`. A closing engine waits for the call.
+   * Called for every attempt that fails. It is also called when this worker recovers the job of a
+   * worker that has died. `isFinal` says that the job is now `failed`. A closing engine waits for
+   * the call.
    * @defaultValue prints a process warning
    */
   readonly onError?: (
@@ -47,7 +50,9 @@ export interface WorkOptions<Data> {
    * function of `transact`. If it throws, the job fails without its writes, and the worker warns.
    *
    * @example
-   * mails.work(send, { onFailed: (tx, job) => tx.put(`undelivered/${job.id}`, job.data.to) });
+   * mails.work((job) => send(job.data), {
+   *   onFailed: (tx, job) => tx.put(`undelivered/${job.id}`, job.data.to),
+   * });
    */
   readonly onFailed?: (tx: Transaction, job: JobAttempt<Data>, error: unknown) => unknown;
   /**
@@ -55,7 +60,7 @@ export interface WorkOptions<Data> {
    * `undefined` leaves it to the job's `backoff` option.
    *
    * @example
-   * mails.work(send, { backoff: (error, job) => job.attempt * 10_000 });
+   * mails.work((job) => send(job.data), { backoff: (error, job) => job.attempt * 10_000 });
    */
   readonly backoff?: (error: unknown, job: JobAttempt<Data>) => number | undefined;
 }
@@ -91,8 +96,9 @@ export interface Worker extends AsyncDisposable {
   /** Resolves when the worker has stopped, to the error that stopped it, if any. Never rejects. */
   readonly closed: Promise<unknown>;
   /**
-   * Stops claiming and waits for running jobs. After `timeoutMs` (30 seconds by default), it aborts
-   * their signals and returns them to the front of the queue without counting the attempt.
+   * Stops taking jobs, and waits up to `timeoutMs` (30 seconds by default) for the running jobs. If
+   * a job is still running then, its signal aborts and it returns to the front of the queue. That
+   * attempt does not count.
    */
   close(options?: { readonly timeoutMs?: number }): Promise<void>;
 }

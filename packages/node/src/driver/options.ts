@@ -32,8 +32,11 @@ export interface DriverOptions {
   readonly heldMessagesMax: number;
   /**
    * Write a checkpoint after applying this many bytes of entries since the last one. If not set, a
-   * node without peers uses 20 MiB. A custom state machine takes a snapshot instead; one of more than
-   * 16 MiB also waits until the log since the last one is as large as itself.
+   * node without peers uses 20 MiB.
+   *
+   * A custom state machine takes a snapshot instead of a checkpoint. If this is not set and the
+   * last snapshot is over 16 MiB, the next snapshot also waits until the log has grown in
+   * proportion to that size.
    */
   readonly snapshotLogBytes: number;
   /**

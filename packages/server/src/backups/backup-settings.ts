@@ -21,14 +21,15 @@ export interface BackupSettings {
    */
   readonly backupTo?: string;
   /**
-   * Every write reaches a working target within this time, which is at least 1000. 0 turns
-   * continuous backup off, and leaves only the full backups.
+   * How soon each write is uploaded to `backupTo`, in milliseconds, provided that the target works.
+   * The minimum is 1000. 0 turns continuous backup off, so that only full backups are taken.
    * @defaultValue 10000
    */
   readonly backupLagMs?: number;
   /**
-   * The time between full backups. An unchanged store is not saved again. Unless this is set, a
-   * store over 16 MiB waits up to a day for writes of half its size.
+   * The time between full backups. An unchanged store is not saved again. If you do not set this
+   * and continuous backup is on, a store over 16 MiB is saved less often. Its next full backup is
+   * taken once the new writes add up to half the size of the last backup, or after a day.
    * @defaultValue 3600000
    */
   readonly backupIntervalMs?: number;
@@ -38,12 +39,15 @@ export interface BackupSettings {
    * @defaultValue 24
    */
   readonly backupsKept?: number;
-  /** Also keeps the last backup of this many days (UTC) that have one. @defaultValue 7 */
+  /**
+   * Besides `backupsKept`, keeps the last backup of each day (UTC) for this many days. Days without
+   * a backup do not count. @defaultValue 7
+   */
   readonly backupDaysKept?: number;
   /**
-   * Encrypts all that goes to `backupTo` with this secret of at least 16 characters, of which a
-   * final newline is not part. A restore needs it too.
-   * An embedded engine does not read `D_ENGINE__BACKUP__KEY` by itself.
+   * A secret of at least 16 characters that encrypts everything in `backupTo`. A final newline is
+   * ignored. You need the same secret to restore. An embedded engine does not read
+   * `D_ENGINE__BACKUP__KEY` by itself.
    */
   readonly backupKey?: string;
   /**
@@ -89,6 +93,8 @@ export interface BackupCredentialsOption {
    *
    * @defaultValue the keys, web identity or container role in the `AWS_` variables
    * @example
+   * import { readFile } from "node:fs/promises";
+   *
    * await SharedEngine.start("./data", {
    *   backupTo: "s3://my-bucket/my-app",
    *   backupCredentials: async () => JSON.parse(await readFile("/run/secrets/s3.json", "utf8")),

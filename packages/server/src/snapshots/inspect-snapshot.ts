@@ -80,6 +80,8 @@ const checkInspectSnapshot = declareOptions<InspectSnapshotOptions>("inspectSnap
  * needs a newer version, or `INVALID_REQUEST` if it is encrypted and `backupKey` is missing or wrong.
  *
  * @example
+ * import { createReadStream } from "node:fs";
+ *
  * const { store } = await inspectSnapshot(createReadStream("backup.snapshot"));
  * console.log(`${store?.keys} keys of revision ${store?.revision}`);
  */

@@ -84,8 +84,10 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
  * its storage itself, so give it `nodeFileStorage(directory)` instead.
  *
  * @example
- * const storage = await openFileStorage("./data", { createIdentity });
- * storage.log.start({ persisted: (batch) => …, failed: (error) => … });
+ * const storage = await openFileStorage("./data", {
+ *   createIdentity: () => Promise.reject(new Error("./data is not a data directory yet")),
+ * });
+ * console.log(storage.identity.clusterId);
  * await storage.close();
  */
 export function openFileStorage(

@@ -264,7 +264,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    *   is too old for this call
    * @example
    * const { members } = await admin.verify({ timeoutMs: 60_000 });
-   * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0].hash);
+   * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0]?.hash);
    */
   verify(options?: CallOptions): Promise<Verification>;
   /**

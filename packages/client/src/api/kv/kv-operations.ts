@@ -23,10 +23,15 @@ export interface KvOperations {
    * read at the same revision. Each page is a separate call with its own timeout.
    *
    * @example
-   * for await (const { entries } of client.pages({ prefix: "user/" }, { limit: 500 })) index(entries);
+   * for await (const { entries } of client.pages({ prefix: "user/" }, { limit: 500 })) {
+   *   console.log(`read ${entries.length} keys`);
+   * }
    */
   pages(selection: KeySelection, options?: RangeOptions): AsyncGenerator<KeyRange, undefined>;
-  /** Starts a transaction. */
+  /**
+   * Starts a transaction that compares keys and then writes. For a transaction that you write as a
+   * function, use `transact`.
+   */
   txn(): Txn;
   /** Deletes the selected keys atomically. Resolves to the number of keys deleted. */
   deleteRange(selection: KeySelection, options?: CallOptions): Promise<number>;
@@ -55,13 +60,19 @@ export interface KvOperations {
    */
   openSession(options?: SessionOptions): Promise<ClientSession>;
   /**
-   * Watches the selected keys for changes, starting now or at an earlier revision.
+   * Yields every change to the selected keys, in order, whichever process makes it. Select one key,
+   * a `{ prefix }` or a range. The watch starts now, or at `fromRevision`. A revision is a number
+   * that grows with each write to the store.
    *
-   * @throws EngineError `CLOSED`, `INVALID_REQUEST` or `RATE_LIMITED` immediately. Later errors are
-   *   thrown by `Watch.next`.
+   * `break`, `signal` and closing the client end the watch.
+   *
+   * @throws EngineError `CLOSED`, `INVALID_REQUEST` or `RATE_LIMITED` at once. The loop throws
+   *   later errors, such as `COMPACTED`; see `Watch`.
    * @example
    * for await (const { events } of client.watch({ prefix: "config/" }, { signal })) {
-   *   for (const event of events) if (event.kind === "put") apply(event.record);
+   *   for (const event of events) {
+   *     if (event.kind === "put") console.log(asText(event.record).key, "has changed");
+   *   }
    * }
    */
   watch(selection: KeySelection, options?: WatchOptions): Watch;
