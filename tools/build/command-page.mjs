@@ -8,28 +8,101 @@ import { buildProgram, runCli } from "../../packages/d-engine/dist/cli/run-cli.j
  */
 
 const streams = processIo();
+const list = new Intl.ListFormat("en-GB");
+/** A command that takes more options of a group than this links to the group without naming them. */
+const namedOptionsMax = 4;
+
+/** The order of the page. A reader with one machine can stop before "Servers". */
+const parts = [
+  { title: "Look at your application", names: "status console queue schedules locks space" },
+  { title: "Back up and repair", names: "snapshot compact repair" },
+  { title: "Read and write keys", names: "ls get put delete scan watch cas txn lease" },
+  { title: "Run a command under a lock", names: "lock elect" },
+  { title: "Servers", names: "start config auth user role" },
+  { title: "Clusters", names: "member leader verify rescue etcd" },
+];
+
+/** Options that a few commands share. An option belongs to a group if all of `commands` have it. */
+const sharedBy = [
+  { title: "Queue options", commands: ["queue show", "queue retry"] },
+  { title: "Removal options", commands: ["queue remove", "queue delete"] },
+  { title: "Backup options", commands: ["snapshot restore", "snapshot list"] },
+  { title: "Range options", commands: ["get", "delete"] },
+  { title: "Read options", commands: ["get", "scan"] },
+  { title: "Lock options", commands: ["lock", "elect"] },
+  { title: "Node options", commands: ["start", "config check"] },
+  { title: "Password options", commands: ["user add", "user passwd"] },
+  { title: "Membership options", commands: ["member add", "member remove"] },
+  { title: "New cluster options", commands: ["snapshot restore", "etcd import"] },
+];
+
+/** @typedef {{ title: string, options: readonly Option[] }} Group */
+
+const introduction = `Run these commands as \`npx d-engine COMMAND\` in a project that has installed the package. On one machine, pass
+your application's data directory, as in \`npx d-engine queue list --data-dir ./data\`. Add \`--help\` to a command to
+print its description and options.`;
 
 /** @param {string} notice the page's first line */
 export async function commandPage(notice) {
   const program = buildProgram(captured().io, async () => undefined);
   const commands = descendantsOf(program);
-  const shared = connectionOptions(commands);
-  const sections = await Promise.all(commands.map((command) => section(command, shared)));
+  const groups = groupsOf(commands);
+  const ordered = parts.map(({ title, names }) => ({
+    title,
+    members: names.split(" ").map((name) => find(commands, name)),
+  }));
+  const listed = ordered.flatMap(({ members }) => members);
+  const missing = program.commands.find((command) => !listed.includes(command));
+  if (missing !== undefined) throw new Error(`command-page.mjs: add ${missing.name()} to a part`);
+  const sections = await Promise.all(
+    listed.flatMap((top) => [top, ...descendantsOf(top)]).map((one) => section(one, groups)),
+  );
   return `${[
     notice,
     "# Command reference",
-    "Run these as `npx d-engine COMMAND` in a project that has installed the package. `--help` prints the same text.",
-    table(
-      ["Command", "Purpose"],
-      program.commands.map((each) => [`[\`${each.name()}\`](#${each.name()})`, each.description()]),
+    introduction,
+    ...ordered.map(({ title, members }) =>
+      table(
+        [title, "Purpose"],
+        members.map((each) => [`[\`${each.name()}\`](#${each.name()})`, each.description()]),
+      ),
     ),
-    ...notesOf(program, await helpOf([])),
-    "## Connection options",
-    "Commands that call a running engine take these options.",
-    optionTable(program, shared),
+    "The [shared options](#shared-options) and the [exit codes](#exit-codes) are at the end of this page.",
     ...sections.flat(),
+    "## Shared options",
+    "Each command above says which of these options it takes.",
+    ...groups.flatMap(({ title, options }) => [`### ${title}`, optionTable(program, options)]),
+    "## Exit codes",
+    ...notesOf(program, await helpOf([])),
   ].join("\n\n")}\n`;
 }
+
+/** @param {readonly Command[]} commands @param {string} path */
+function find(commands, path) {
+  const found = commands.find((command) => pathOf(command).join(" ") === path);
+  if (found === undefined) throw new Error(`command-page.mjs: there is no command ${path}`);
+  return found;
+}
+
+/** Puts each shared option into the first group that fits. @param {readonly Command[]} commands */
+function groupsOf(commands) {
+  /** @type {Group[]} */
+  const groups = [{ title: "Connection options", options: connectionOptions(commands) }];
+  for (const { title, commands: paths } of sharedBy) {
+    const users = paths.map((path) => find(commands, path));
+    const options = (users[0]?.options ?? []).filter(
+      (option) =>
+        !option.hidden &&
+        users.every((user) => has(user, option)) &&
+        !groups.some((group) => has(group, option)),
+    );
+    groups.push({ title, options });
+  }
+  return groups;
+}
+
+/** @param {{ options: readonly Option[] }} owner @param {Option} option */
+const has = ({ options }, option) => options.some((other) => isSame(option, other));
 
 /** @param {Command} command @returns {Command[]} */
 function descendantsOf(command) {
@@ -46,7 +119,7 @@ function isSame(one, other) {
   return (
     one.flags === other.flags &&
     one.description === other.description &&
-    String(one.defaultValue) === String(other.defaultValue)
+    String(one.defaultValue ?? false) === String(other.defaultValue ?? false)
   );
 }
 
@@ -54,26 +127,24 @@ function isSame(one, other) {
 function connectionOptions(commands) {
   const remote = commands.filter(({ options }) => options.some(isEndpoints));
   return (remote[0]?.options ?? []).filter((option) => {
-    const users = remote.filter(({ options }) => options.some((other) => isSame(option, other)));
+    const users = remote.filter((command) => has(command, option));
     return users.length > remote.length / 2;
   });
 }
 
 const isEndpoints = (/** @type {Option} */ { long }) => long === "--endpoints";
 
-/** @param {Command} command @param {readonly Option[]} shared */
-async function section(command, shared) {
+/** @param {Command} command @param {readonly Group[]} groups */
+async function section(command, groups) {
   const path = pathOf(command);
   const heading = `${"#".repeat(path.length + 1)} ${path.join(" ")}`;
   const help = await helpOf(path);
   // `etcd serve` parses its own flags and prints its own help.
   if (!help.startsWith(command.helpInformation().trimEnd())) return [heading, block(help)];
-  const connects = command.options.some(isEndpoints);
   const own = command.options.filter(
-    (option) => !option.hidden && !(connects && shared.some((other) => isSame(option, other))),
+    (option) => !option.hidden && !groups.some((group) => has(group, option)),
   );
-  const missing = shared.filter(({ long }) => !command.options.some((one) => one.long === long));
-  const except = missing.map(({ long }) => `\`${long}\``).join(", ");
+  const taken = groups.flatMap((group) => mention(command, group));
   const text = command.description();
   return [
     heading,
@@ -82,11 +153,23 @@ async function section(command, shared) {
     ...(own.length > 0 || command.registeredArguments.some(({ description }) => description)
       ? [optionTable(command, own)]
       : []),
-    ...(connects
-      ? [`Takes the [connection options](#connection-options)${except && `, except ${except}`}.`]
-      : []),
+    ...(taken.length === 0
+      ? []
+      : [`${own.length > 0 ? "Also takes" : "Takes"} ${list.format(taken)}.`]),
     ...notesOf(command, help),
   ];
+}
+
+/** Says which options of a group a command takes, with a link. @param {Command} command @param {Group} group */
+function mention(command, { title, options }) {
+  const url = `#${title.toLowerCase().replaceAll(" ", "-")}`;
+  const taken = options.filter((option) => has(command, option));
+  if (taken.length <= namedOptionsMax) {
+    return taken.map(({ long }) => `[\`${long}\`](${url})`);
+  }
+  const missing = options.filter(({ long }) => !command.options.some((one) => one.long === long));
+  const except = missing.map(({ long }) => `\`${long}\``).join(", ");
+  return [`the [${title.toLowerCase()}](${url})${except && ` (except ${except})`}`];
 }
 
 /** Returns the examples and notes that follow the list of options. @param {Command} command @param {string} help */

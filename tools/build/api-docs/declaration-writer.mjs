@@ -6,6 +6,7 @@ import {
   ReflectionKind,
   ReflectionType,
 } from "typedoc";
+import { childrenOf, membersOf, referencesIn } from "./members.mjs";
 
 /**
  * @typedef {import("typedoc").Comment} Comment
@@ -17,7 +18,6 @@ import {
 /** @type {Readonly<Record<string, string>>} */
 const tagLabels = {
   "@defaultValue": "Default:",
-  "@deprecated": "**Deprecated.**",
   "@returns": "**Returns**",
   "@see": "See",
   "@throws": "**Throws**",
@@ -25,11 +25,15 @@ const tagLabels = {
 
 /** Writes one export, with its members and doc comments, as paragraphs of Markdown. */
 export class DeclarationWriter {
-  #urlOf;
+  #layoutOf;
 
-  /** @param {(declaration: Reflection) => string | undefined} urlOf finds an export's heading */
-  constructor(urlOf) {
-    this.#urlOf = urlOf;
+  /**
+   * @param {(declaration: Reflection) => string | undefined} urlOf finds an export's heading
+   * @param {(declaration: DeclarationReflection) => import("./members.mjs").Layout} layoutOf
+   */
+  constructor(urlOf, layoutOf) {
+    this.urlOf = urlOf;
+    this.#layoutOf = layoutOf;
   }
 
   /** Returns a link to an export, or its bare name if it has no heading. @param {Reflection} target */
@@ -37,24 +41,22 @@ export class DeclarationWriter {
 
   /** @param {DeclarationReflection} declaration @returns {string[]} */
   declaration(declaration) {
-    const { name, type, extendedTypes = [], signatures = [] } = declaration;
+    const { name, type, signatures = [] } = declaration;
     const isAlias = declaration.kindOf(ReflectionKind.TypeAlias);
     const head = `${isAlias ? "type" : "const"} ${name}${typeParameters(declaration)}`;
-    const members = this.#membersOf(
-      type instanceof ReflectionType ? type.declaration : declaration,
-    );
+    const layout = this.#layoutOf(declaration);
+    const { own: members, shared } = membersOf(declaration, layout, this.urlOf);
     const properties = members.filter((member) => member.signatures === undefined);
     const methods = members.filter((member) => member.signatures !== undefined);
-    // Members of other base types are listed here.
-    const bases = extendedTypes
-      .filter((base) => referencesIn(base).some(this.#urlOf) || base.toString() === "Error")
-      .map((base) => this.#linkedType(base));
-    const isObject = type === undefined || (type instanceof ReflectionType && members.length > 0);
+    const isObject =
+      type === undefined || (type instanceof ReflectionType && childrenOf(declaration).length > 0);
     return [
       `### ${name}`,
       ...(isObject ? [] : [code(`${head}${isAlias ? " =" : ":"} ${typeText(type)}`)]),
       ...this.comment(declaration.comment),
-      bases.length === 0 ? "" : `Also has the members of ${bases.join(" and ")}.`,
+      layout.sharesWith === undefined
+        ? this.#bases(layout.isWhole ? [] : (declaration.extendedTypes ?? []))
+        : this.#sharedMembers(layout.sharesWith, shared, members.length > 0),
       ...this.#signatures(signatures, name),
       ...(isObject ? [] : [this.#variants(type), ...this.#related([type])]),
       properties.map((property) => this.#property(property)).join("\n"),
@@ -74,15 +76,21 @@ export class DeclarationWriter {
     return [this.#text(comment.summary), ...tags].filter((paragraph) => paragraph !== "");
   }
 
-  /** Leaves out members that a base type with a heading of its own, or a library, describes. */
-  #membersOf(/** @type {DeclarationReflection} */ owner) {
-    return (owner.children ?? []).filter((member) => {
-      const base = baseOf(member);
-      if (member.flags.isExternal || (base !== undefined && this.#urlOf(base))) return false;
-      // An undocumented constructor is one that only the library calls.
-      if (member.kindOf(ReflectionKind.Constructor)) return member.signatures?.some(hasComment);
-      return true;
-    });
+  /** Names the base types that have a heading. The members of others are printed. @param {readonly Type[]} types */
+  #bases(types) {
+    const bases = types
+      .filter((base) => referencesIn(base).some(this.urlOf) || base.toString() === "Error")
+      .map((base) => this.#linkedType(base));
+    return bases.length === 0 ? "" : `Also has the members of ${bases.join(" and ")}.`;
+  }
+
+  /** @param {DeclarationReflection} other @param {readonly string[]} shared @param {boolean} hasMore */
+  #sharedMembers(other, shared, hasMore) {
+    if (shared.length === childrenOf(other).length) {
+      return `Implements ${this.linkTo(other)}.${hasMore ? " Only the additions are listed here." : ""}`;
+    }
+    const names = shared.map((name) => `\`${name.replace(/^\[/, "[Symbol.")}\``);
+    return `Has these members of ${this.linkTo(other)}: ${names.join(", ")}.`;
   }
 
   /** @param {DeclarationReflection} method @param {string} owner */
@@ -99,8 +107,11 @@ export class DeclarationWriter {
 
   /** @param {readonly Signature[]} signatures @param {string} name */
   #signatures(signatures, name) {
-    return signatures.flatMap((signature) => {
-      const { parameters = [], type, comment, parent } = signature;
+    const comments = signatures.map(({ comment }) => this.comment(comment));
+    return signatures.flatMap((signature, at) => {
+      const { parameters = [], type, parent } = signature;
+      // TypeDoc gives an overload without a comment that of the first.
+      const isRepeated = at > 0 && String(comments[at]) === String(comments[0]);
       const prefix = parent.flags.isStatic ? "static " : "";
       const options = parameters.flatMap((parameter) => [
         ...(hasComment(parameter) ? [this.#property(parameter)] : []),
@@ -108,7 +119,7 @@ export class DeclarationWriter {
       ]);
       return [
         code(`${prefix}${name}${signatureText(signature)}`),
-        ...this.comment(comment),
+        ...(isRepeated ? [] : (comments[at] ?? [])),
         options.filter((line) => line !== "").join("\n"),
         ...this.#related([...parameters.map((parameter) => parameter.type), type]),
       ];
@@ -123,9 +134,11 @@ export class DeclarationWriter {
     const paragraphs = this.comment(getter?.comment ?? property.comment ?? callable?.comment);
     const head = `- \`${property.name}${property.flags.isOptional ? "?" : ""}\`: ${this.#linkedType(type)}`;
     const text = paragraphs.map((part) =>
-      part.startsWith("```") ? `\n\n${part}\n\n` : ` ${part}`,
+      /^(?:```|- )/.test(part) ? `\n\n${part}\n\n` : ` ${part}`,
     );
-    const item = `${head}${text.length > 0 ? "." : ""}${text.join("")}`.trimEnd();
+    const item = `${head}${text.length > 0 ? "." : ""}${text.join("")}`
+      .replaceAll("\n\n ", "\n\n")
+      .trimEnd();
     return [item, this.#variants(type)]
       .join("\n")
       .trimEnd()
@@ -150,14 +163,14 @@ export class DeclarationWriter {
   /** Code blocks cannot contain links, so a line below them has those. @param {(Type | undefined)[]} types */
   #related(types) {
     const targets = types.flatMap((type) => referencesIn(type));
-    const links = targets.filter((target) => this.#urlOf(target)).map(this.linkTo);
+    const links = targets.filter((target) => this.urlOf(target)).map(this.linkTo);
     return links.length === 0 ? [] : [`See ${[...new Set(links)].join(", ")}.`];
   }
 
   /** Links the whole type to the first export that it names. @param {Type | undefined} type */
   #linkedType(type) {
     const text = typeText(type);
-    const target = referencesIn(type).find((reference) => this.#urlOf(reference));
+    const target = referencesIn(type).find((reference) => this.urlOf(reference));
     return this.#link(text.includes("`") ? `\`\` ${text} \`\`` : `\`${text}\``, target);
   }
 
@@ -177,8 +190,8 @@ export class DeclarationWriter {
   /** A member links to the export that it belongs to. @param {string} text @param {Reflection | undefined} target */
   #link(text, target) {
     let owner = target instanceof ReferenceReflection ? target.getTargetReflectionDeep() : target;
-    while (owner !== undefined && this.#urlOf(owner) === undefined) owner = owner.parent;
-    return owner === undefined ? text : `[${text}](${this.#urlOf(owner)})`;
+    while (owner !== undefined && this.urlOf(owner) === undefined) owner = owner.parent;
+    return owner === undefined ? text : `[${text}](${this.urlOf(owner)})`;
   }
 }
 
@@ -187,22 +200,10 @@ const code = (/** @type {string} */ text) => `\`\`\`typescript\n${text}\n\`\`\``
 const hasComment = (/** @type {Reflection} */ reflection) => reflection.hasComment();
 
 /** @param {Type | undefined} type */
-function referencesIn(type) {
-  /** @type {Reflection[]} */
-  const found = [];
-  type?.visit(
-    makeRecursiveVisitor({
-      reference: ({ reflection }) => {
-        if (reflection !== undefined) found.push(reflection);
-      },
-    }),
-  );
-  return found;
-}
-
-/** @param {Type | undefined} type */
 function typeText(type) {
-  return type?.toString() ?? "unknown";
+  const text = (type?.toString() ?? "unknown").replaceAll("<ArrayBufferLike>", "");
+  // TypeDoc spells out this alias, which has dozens of members.
+  return text.replace(/"NOT_LEADER"(?: \| "\w+"){20,}/, "EngineErrorCode");
 }
 
 /** @param {DeclarationReflection | Signature} owner */
@@ -219,15 +220,4 @@ function signatureText(signature) {
   const line = parameters.join(", ");
   const list = line.length > 80 ? `\n  ${parameters.join(",\n  ")},\n` : line;
   return `${typeParameters(signature)}(${list}): ${typeText(signature.type)}`;
-}
-
-/** Returns the exported type that a member is inherited from. @param {DeclarationReflection} member */
-function baseOf({ inheritedFrom }) {
-  const source = inheritedFrom?.reflection;
-  if (!source?.isDeclaration()) return source?.parent;
-  // If two types inherit from one that is not exported, TypeDoc links the second to the first.
-  const hasHiddenBase = source.inheritedFrom !== undefined && !source.inheritedFrom.reflection;
-  const [named] = (inheritedFrom?.name ?? "").split(".");
-  const isSibling = hasHiddenBase && named !== source.parent?.name && named !== "Omit";
-  return isSibling ? undefined : source.parent;
 }

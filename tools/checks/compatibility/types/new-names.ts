@@ -62,17 +62,15 @@ export function readReleased(distribution: Distribution): Set<string> {
   );
 }
 
-/** Reads the index at the top of each section of the API reference. It omits deprecated names. */
+/** Reads the index at the end of each page of the API reference. It omits deprecated names. */
 export function readDocumented(): Set<string> {
   const folder = join(root, "docs", "api");
   const text = readdirSync(folder)
     .map((page) => readFileSync(join(folder, page), "utf8"))
     .join("");
   return new Set(
-    [...text.matchAll(/^## Exports of `(.*?)`(.*?)^##/gms)].flatMap(([, specifier, index = ""]) =>
-      (index.match(/^- \*\*.*/gm) ?? [])
-        .flatMap((row) => [...row.matchAll(/\[`?(\w+)`?\]/g)])
-        .map(([, name]) => `${specifier} ${name}`),
+    [...text.matchAll(/^- \*\*`(d-engine.*?)`:\*\*(.*)/gm)].flatMap(([, specifier, row = ""]) =>
+      [...row.matchAll(/\[`(\w+)`\]/g)].map(([, name]) => `${specifier} ${name}`),
     ),
   );
 }
