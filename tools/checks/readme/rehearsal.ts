@@ -1,8 +1,8 @@
-import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { type Block, type Scene, scenesOf } from "./blocks.js";
+import { compileFolder } from "./compile-folder.js";
 import { ExampleHost, type Outcome } from "./example-host.js";
 import { installCommands, Shell } from "./shell.js";
 
@@ -57,23 +57,8 @@ export class Rehearsal {
     }
     writeFileSync(join(this.#workspaces, "given.d.ts"), given);
     writeFileSync(join(this.#workspaces, "package.json"), JSON.stringify({ type: "module" }));
-    const compilerOptions = {
-      ...{ composite: false, declaration: false, declarationMap: false, sourceMap: false },
-      ...{ allowJs: true, checkJs: true, noImplicitAny: false, outDir: "out", rootDir: "." },
-      moduleDetection: "force",
-    };
-    const config = {
-      extends: join(root, "tsconfig.base.json"),
-      compilerOptions,
-      include: ["**/*"],
-    };
-    writeFileSync(join(this.#workspaces, "tsconfig.json"), JSON.stringify(config));
     // Check against the compiled packages, as an installed example would.
-    const compiler = join(root, "node_modules/typescript/bin/tsc");
-    const { stdout } = spawnSync(process.execPath, [compiler, "-p", this.#workspaces], {
-      encoding: "utf8",
-    });
-    return stdout.split("\n").filter((line) => line !== "");
+    return compileFolder(this.#workspaces, { allowJs: true, checkJs: true, outDir: "out" });
   }
 
   /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */
