@@ -82,7 +82,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   backup_lag_seconds: "above `lag_ms`: the loss of the disk would lose this much",
   backup_series_broken_total: "rising: the target is too slow, or loses objects",
   backup_timestamp_seconds: "older than two intervals, or missing on the leader: no recent backup",
-  backup_failing: "1: the log and `d-engine status` say [why](backups.md#when-a-backup-fails)",
+  backup_failing: "1: the log and `d-engine status` say [why](backups.md#check-that-backups-work)",
   backup_overdue: "1: backups fail, or take longer than `interval_ms`",
   backup_cleanups_failed_total: "rising: old backups pile up; the log says why",
   log_lines_dropped_total: "rising: the log collector is stuck",

@@ -77,7 +77,7 @@ A setting that is marked "first start only" is stored when the data directory is
 A setting that is marked "adapts if not set" [follows the size of the store](data-directory.md#size). If you set it, the
 node uses your value as it is, even if that value is the default.
 
-The members of a cluster may have [different settings](upgrade.md#members-with-different-settings), so you can change a
+The members of a cluster may have [different settings](operations.md#members-with-different-settings), so you can change a
 setting on one node at a time.
 
 Some settings depend on each other:
