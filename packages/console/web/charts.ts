@@ -58,6 +58,8 @@ export class Charts<Sample extends Timed> {
 
   show(samples: readonly Sample[]): void {
     this.#samples = samples;
+    // The colors come from the style sheet, which applies only to elements in the document.
+    if (!this.#area.isConnected) return;
     if (this.#plots.length === 0) return this.#build();
     for (const [at, { chart }] of this.#plots.entries()) {
       chart.setData(dataOf(this.#specs[at], samples));

@@ -34,7 +34,7 @@ export function clusterView(page: Page): View {
     update(cards, ...cardsOf(cluster, page));
     drawLinks(topology);
   };
-  refresh();
+  queueMicrotask(refresh); // once the view is in the document, where the charts can be drawn
   return {
     root,
     refresh,

@@ -63,6 +63,19 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await picture("cluster");
   });
 
+  it("draws the charts when the page is opened from another tab", async () => {
+    const { page } = browser;
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.locator(".charts").waitFor({ state: "detached" });
+    await page.getByRole("link", { name: "Cluster" }).click();
+    // Counts the charts that have a colored line. Memory and the event loop always have data.
+    const painted = `[...document.querySelectorAll(".charts canvas")].filter((canvas) =>
+      canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data
+        .some((red, at, data) => at % 4 === 0 && data[at + 3] > 0 && Math.abs(data[at + 2] - red) > 80)
+    ).length`;
+    await expect.poll(() => page.evaluate(painted), { timeout: 20_000 }).toBeGreaterThanOrEqual(2);
+  });
+
   it("does not claim that nothing is held or scheduled if it could not read everything", async () => {
     const { page } = browser;
     await using client = leader.client();
