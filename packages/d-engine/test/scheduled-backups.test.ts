@@ -93,6 +93,27 @@ describe("scheduled backups into a directory", () => {
     expect(Object.keys(keys)).toEqual(["a"]);
   });
 
+  it("say which writes are left out if one backup is restored by its name", async () => {
+    {
+      await using engine = await EmbeddedEngine.start(at("data"), { backupTo });
+      await engine.client().put("a", "1");
+      await engine.admin.backUp();
+      await engine.client().put("b", "2");
+    }
+    const restore = (source: string, into: string) =>
+      command({}, "snapshot", "restore", source, "--data-dir", at(into));
+    const backup = join(backupTo, finished()[0]!);
+    const { code, err } = await restore(backup, "named");
+    expect(code).toBe(0);
+    expect(err).toMatch(/\(revision 1\), and the writes up to .* \(revision 2\) were NOT restored/);
+    const [, cluster = ""] = /with --cluster (\S+)/.exec(err)!;
+    const keys = await restoredKeys({}, backupTo, at("whole"), "--cluster", cluster);
+    expect(keys).toEqual({ a: "1", b: "2" });
+
+    cpSync(backup, at(`alone/${finished()[0]}`));
+    expect((await restore(at(`alone/${finished()[0]}`), "copied")).err).toBe("");
+  });
+
   it("are listed with a mark where another store with the same cluster id begins", async () => {
     mkdirSync(backupTo);
     for (const [hour, revision] of [8, 9, 1, 2].entries()) {

@@ -44,6 +44,7 @@ export { backupSource } from "./backups/backup-source.js";
 export type { BackupTarget } from "./backups/backup-target.js";
 export { NoBackupError, pointText, type RestoreLimit } from "./backups/choose-backup.js";
 export { startsEncrypted } from "./backups/encryption.js";
+export { laterWrites } from "./backups/later-writes.js";
 export { type LatestOptions, planRestore } from "./backups/load-latest.js";
 export { type TargetOpener, targetOpener } from "./backups/open-target.js";
 export { type RestorableSpan, restorableSpans } from "./backups/restorable-spans.js";

@@ -29,7 +29,12 @@ import { isEtcdFile } from "./etcd/is-etcd-file.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
 import { reportError } from "./report-error.js";
-import { findBackups, type NamedBackups, type StoredBackupOptions } from "./stored-backups.js";
+import {
+  findBackups,
+  type NamedBackups,
+  type StoredBackupOptions,
+  warnOfLaterWrites,
+} from "./stored-backups.js";
 
 export interface SaveCommandOptions extends RemoteOptions {
   readonly consistency: "linearizable" | "eventual";
@@ -118,6 +123,7 @@ export async function restore(
       : `--listen ${own}`;
     io.out(`start it with: d-engine start --data-dir ${options.dataDir} ${way}\n`);
   }
+  if (found.kind !== "latest") await warnOfLaterWrites(given, options, io);
   return EXIT.ok;
 }
 

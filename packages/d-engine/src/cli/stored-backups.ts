@@ -1,12 +1,13 @@
 import { open as openFile, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
 import {
   BackupKey,
   type BackupSource,
   backupSource,
   type LatestOptions,
+  laterWrites,
   parseLocation,
   parseName,
   startsEncrypted,
@@ -15,6 +16,8 @@ import {
 import { resolveCommandConfig } from "../config/load-config.js";
 import { mergedValues } from "../config/resolve-config.js";
 import type { CliIo } from "./cli-io.js";
+
+type BackupLocation = ReturnType<typeof parseLocation>;
 
 export interface StoredBackupOptions {
   /** A configuration file with a `[backup]` section. */
@@ -46,13 +49,13 @@ export async function findBackups(
     location.kind === "directory" &&
     (await stat(location.path).catch(() => undefined))?.isFile()
   ) {
-    const target = open({ ...location, path: dirname(location.path) });
+    const target = open(parentOf(location, name));
     const isEncrypted = !(await isPlainFile(location.path));
     return { kind: "stored", source: backupSource(target, { name, isEncrypted }, key, true) };
   }
   const object = parseName(name);
   if (location.kind === "s3" && object?.kind === "backup") {
-    const target = open({ ...location, prefix: location.prefix.slice(0, -name.length - 1) });
+    const target = open(parentOf(location, name));
     return { kind: "stored", source: backupSource(target, object, key, true) };
   }
   const { cluster } = options;
@@ -60,6 +63,32 @@ export async function findBackups(
     kind: "latest",
     latest: { target: open(location), key, cluster, clock: nodeClock, warn },
   };
+}
+
+/** Warns if `given` names one backup of a directory or prefix that has later writes. */
+export async function warnOfLaterWrites(
+  given: string,
+  options: StoredBackupOptions,
+  io: CliIo,
+): Promise<void> {
+  const backup = parseName(basename(given));
+  if (backup?.kind !== "backup") return;
+  try {
+    const { location, open } = settingsOf(given, options, io);
+    const warning = await laterWrites(open(parentOf(location, backup.name)), backup);
+    if (warning !== undefined) io.err(`d-engine: ${warning}`);
+  } catch (error) {
+    // The restore has succeeded, and needs no permission to list.
+    if (!isEngineError(error)) throw error;
+    io.err(`d-engine: cannot check for writes after this backup: ${error.message}`);
+  }
+}
+
+/** Returns the directory or prefix that contains `location`, whose last part is `name`. */
+function parentOf(location: BackupLocation, name: string): BackupLocation {
+  return location.kind === "directory"
+    ? { ...location, path: dirname(location.path) }
+    : { ...location, prefix: location.prefix.slice(0, -name.length - 1) };
 }
 
 /** Reads the settings of backups. `given` replaces `backup.to`. */

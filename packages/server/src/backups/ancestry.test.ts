@@ -35,7 +35,9 @@ describe("the latest of the backups that have no origin", () => {
   });
 
   it("suggests --cluster only if that tells the stores apart", async () => {
-    await expect(latestOf("a:1 b:1000000001 a:2")).rejects.toThrow("choose with --cluster");
+    await expect(latestOf("a:1 b:1000000001 a:2")).rejects.toThrow(
+      /choose with --cluster a .*revision 2\), or --cluster b .*revision 1000000001\)$/,
+    );
     await expect(latestOf("a:900 b:7 a:2")).rejects.toThrow(
       /same cluster id; see .* append the name/,
     );
@@ -82,7 +84,10 @@ describe("a restored store", () => {
     await wrote(drill);
     await drill.after(3 * hour, 1);
     await expect(drill.load()).rejects.toThrow(ambiguous);
-    expect(drill.lines.filter((line) => line.includes("now needs --cluster"))).toHaveLength(1);
+    const copy = `${drill.clusterId} was restored from ${production.clusterId}, and this store is the copy`;
+    expect(drill.lines.filter((line) => line.includes("now needs --cluster"))).toEqual([
+      expect.stringContaining(copy),
+    ]);
     expect((await drill.load({ cluster: production.clusterId })).revision).toBe(2);
 
     const successor = await wrote(await drill.restored({ cluster: production.clusterId }));

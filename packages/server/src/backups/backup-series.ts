@@ -1,5 +1,6 @@
 import { type Clock, isEngineError, type Logger } from "@d-engine/core";
 import { verifySource } from "../snapshots/backup-file.js";
+import { ancestorsOf } from "./ancestry.js";
 import { announceStore, type ListedStore, rivalsOf } from "./announce-store.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
 import type { BackupKey } from "./backup-key.js";
@@ -15,6 +16,7 @@ import { backupSource, writeObject } from "./backup-source.js";
 import type { BackupTarget } from "./backup-target.js";
 import type { ChainEnd, ContinuousBackup } from "./continuous-backup.js";
 import { expiredObjects } from "./retention.js";
+import { findStartMistake } from "./start-mistakes.js";
 import { readCatalog, StoredStore } from "./stored-store.js";
 
 export interface BackupSeriesSetup {
@@ -56,6 +58,7 @@ export class BackupSeries {
   /** The last new backup, until it is known to be good or bad. */
   #unverified: NewBackup | undefined;
   #currentAtMs: number | undefined;
+  #hasCheckedStart = false;
   #hasWarnedOfRivals = false;
 
   constructor(setup: BackupSeriesSetup) {
@@ -103,7 +106,7 @@ export class BackupSeries {
   }
 
   async #list(target: BackupTarget, signal: AbortSignal): Promise<ListedStore> {
-    const { node, continuous, clock } = this.#setup;
+    const { node, continuous, clock, key, logger } = this.#setup;
     const before = continuous?.end;
     this.hasListed = false;
     const catalog = await readCatalog(target);
@@ -114,6 +117,11 @@ export class BackupSeries {
     await continuous?.resume(target, found, before);
     const store = await announceStore(target, node, { catalog, store: found, state, nowMs });
     const listed = { catalog, store, state, nowMs };
+    if (!this.#hasCheckedStart) {
+      const mistake = await findStartMistake(target, listed, key);
+      if (mistake !== undefined) logger.warn(mistake);
+      this.#hasCheckedStart = true;
+    }
     this.#warnOfRivals(target, listed);
     return listed;
   }
@@ -121,13 +129,15 @@ export class BackupSeries {
   #warnOfRivals(target: BackupTarget, { store, catalog }: ListedStore): void {
     // A store takes its parent's place only with its first backup.
     if (this.#hasWarnedOfRivals || store.head === undefined) return;
-    const rivals = rivalsOf(store, catalog);
-    if (rivals.length === 0) return;
+    const [rival] = rivalsOf(store, catalog);
+    if (rival === undefined) return;
     this.#hasWarnedOfRivals = true;
+    const isCopy = ancestorsOf(store, catalog).includes(rival);
+    const [copy, original] = isCopy ? [store, rival] : [rival, store];
     this.#setup.logger.warn(
-      `${target.describe("")} has backups of this store (${store.clusterId}) and of ` +
-        `${rivals[0]!.clusterId}, and both have run since one was restored from the other. A ` +
-        "restore now needs --cluster. Give the copy its own backupTo, and delete the files with its id",
+      `${target.describe("")} has backups of two running stores, so a restore now needs --cluster: ` +
+        `${copy.clusterId} was restored from ${original.clusterId}, and this store is ` +
+        `${isCopy ? "the copy" : "the original"}. Give one of the two its own backupTo`,
     );
   }
 

@@ -111,20 +111,24 @@ function latestStore(stores: readonly StoredStore[], { shown, nowMs }: Choice): 
   const current = currentStores(stores);
   const isMixed = current.some((store) => storeChanges(store, nowMs).size > 0);
   if (current.length === 1 && !isMixed) return current[0]!;
-  const choice = isMixed
-    ? ' with the same cluster id; see "d-engine snapshot list", and'
-    : "; choose with --cluster, or";
+  const several = `${shown} has backups of more than one store`;
+  if (!isMixed) {
+    const choices = current.sort(byHead).slice(-shownMax).map(choiceText);
+    return refuse(`${several}; choose with ${choices.join(", or ")}`);
+  }
   const newest = current.flatMap(({ backups }) => [
     ...new Map(backups.map(({ author, name }) => [author, name])).values(),
   ]);
-  const copies = current.flatMap(({ clusterId, origin }) =>
-    origin?.parent === undefined ? [] : ` ${clusterId} was restored from ${origin.parent}.`,
-  );
   return refuse(
-    `${shown} has backups of more than one store${choice} append the name of a backup to the ` +
-      `location.${copies.slice(-shownMax).join("")} The newest of each node: ` +
-      newest.sort().slice(-shownMax).join(", "),
+    `${several} with the same cluster id; see "d-engine snapshot list", and append the name of a ` +
+      "backup to the location. That restores the backup without the writes after it. The newest " +
+      `of each node: ${newest.sort().slice(-shownMax).join(", ")}`,
   );
+}
+
+function choiceText({ clusterId, head, origin }: StoredStore): string {
+  const parent = origin?.parent === undefined ? "" : `, which was restored from ${origin.parent}`;
+  return `--cluster ${clusterId} for the store that ends at ${pointText(head!)}${parent}`;
 }
 
 function byHead(a: StoredStore, b: StoredStore): number {

@@ -77,8 +77,9 @@ function trusted(plans: RestorePlan[], catalog: Catalog, options: LatestOptions)
   if (needsEncrypted || backups.some(({ isEncrypted }) => isEncrypted)) {
     throw new EngineError(
       "INVALID_REQUEST",
-      `a key is set, but ${target.describe(backup.name)} is not encrypted; delete it, or if you ` +
-        'trust it, give its name to "d-engine snapshot restore"',
+      `a key is set, but ${target.describe(backup.name)} is not encrypted. If your ` +
+        'application ran without its key, run "d-engine snapshot restore" without ' +
+        "D_ENGINE__BACKUP__KEY. If you do not know where that backup came from, delete it",
     );
   }
   warn("a key is set, but the latest backup is not encrypted");
