@@ -70,7 +70,7 @@ describe("the server", { timeout }, () => {
       headers: { "Content-Type": "application/json" },
       body: '{"item":"book"}',
     });
-    const { id } = await placed.json();
+    const { id } = (await placed.json()) as { id: string };
     const before = await fetch(`${url}/orders/${id}/events`);
     await readUntil(before, '"state":"paid"');
     await before.body!.cancel();

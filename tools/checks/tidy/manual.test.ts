@@ -2,7 +2,10 @@ import { describe, expect, it } from "vitest";
 import { findDeadCitations, findOldVersions } from "./manual.js";
 
 describe("findDeadCitations", () => {
-  const targets = { exists: (path) => path === "docs/a.md", readText: () => "## File systems\n" };
+  const targets = {
+    exists: (path: string) => path === "docs/a.md",
+    readText: () => "## File systems\n",
+  };
 
   it.each([
     { text: "see docs/a.md", dead: 0 },
