@@ -109,6 +109,7 @@ describe("scheduled backups into a directory", () => {
     const [, cluster = ""] = /with --cluster (\S+)/.exec(err)!;
     const keys = await restoredKeys({}, backupTo, at("whole"), "--cluster", cluster);
     expect(keys).toEqual({ a: "1", b: "2" });
+    expect((await restore(backupTo, "staging")).out).toContain("give this copy another backupTo");
 
     cpSync(backup, at(`alone/${finished()[0]}`));
     expect((await restore(at(`alone/${finished()[0]}`), "copied")).err).toBe("");

@@ -122,6 +122,9 @@ export async function restore(
       ? `--initial-cluster "${initialCluster}"`
       : `--listen ${own}`;
     io.out(`start it with: d-engine start --data-dir ${options.dataDir} ${way}\n`);
+    if (found.kind === "latest") {
+      io.out("if the original store is still in use, give this copy another backupTo, or none\n");
+    }
   }
   if (found.kind !== "latest") await warnOfLaterWrites(given, options, io);
   return EXIT.ok;

@@ -77,6 +77,16 @@ describe("a restored store", () => {
     expect((await child.load({ until: { kind: "revision", revision: 3 } })).revision).toBe(3);
   });
 
+  it("names the oldest backup of all if asked for an earlier time", async () => {
+    const lost = await wrote(await wrote(new BackedUpStore()));
+    const { atMs } = lost.target.objects("backup")[0]!;
+    await wrote(new BackedUpStore({}, { target: lost.target }));
+    const child = await wrote(await lost.restored({ cluster: lost.clusterId }));
+    await expect(child.load({ until: { kind: "time", atMs: atMs - 1 } })).rejects.toThrow(
+      `is of ${new Date(atMs).toISOString()}`,
+    );
+  });
+
   it("is not the latest, and deletes nothing of a parent, if that has written since", async () => {
     const production = await wrote(new BackedUpStore({ backupsKept: 1 }));
     const drill = await production.restored();

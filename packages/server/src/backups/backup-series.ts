@@ -114,14 +114,15 @@ export class BackupSeries {
     const nowMs = Math.floor(clock.wallMs());
     const state = await node.catchUp(signal);
     const found = catalog.get(node.clusterId) ?? new StoredStore(node.clusterId, []);
-    await continuous?.resume(target, found, before);
-    const store = await announceStore(target, node, { catalog, store: found, state, nowMs });
-    const listed = { catalog, store, state, nowMs };
     if (!this.#hasCheckedStart) {
-      const mistake = await findStartMistake(target, listed, key);
+      // This comes first, because without a logger only the first warning is shown.
+      const mistake = await findStartMistake(target, catalog, node, key);
       if (mistake !== undefined) logger.warn(mistake);
       this.#hasCheckedStart = true;
     }
+    await continuous?.resume(target, found, before);
+    const store = await announceStore(target, node, { catalog, store: found, state, nowMs });
+    const listed = { catalog, store, state, nowMs };
     this.#warnOfRivals(target, listed);
     return listed;
   }

@@ -64,7 +64,9 @@ export function* restorePlans(catalog: Catalog, choice: Choice): Generator<Resto
     yield* plans.sort(comparePlans).reverse();
   }
   if (hasPlan) return;
-  const oldest = line.flatMap(({ backups }) => backups.slice(0, 1)).at(-1);
+  const [oldest] = line
+    .flatMap(({ backups }) => backups.slice(0, 1))
+    .sort((a, b) => (until?.kind === "time" ? a.atMs - b.atMs : compareProgress(a, b)));
   if (oldest === undefined) {
     const message = `${shown} has writes of the store ${latest.clusterId}, but the full backup before them is missing`;
     throw new EngineError("DATA_CORRUPTION", message);

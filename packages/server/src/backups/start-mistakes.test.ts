@@ -37,10 +37,10 @@ describe("a store's first listing", () => {
     expect((await restored.load()).backup.clusterId).toBe(restored.clusterId);
   });
 
-  it("warns if a store has lost its key since the last start", async () => {
+  it("warns first of all if a store has lost its key since the last start", async () => {
     const store = await wrote(new BackedUpStore({ backupKey }));
     store.start({ backupKey: "" });
     await wrote(store);
-    expect(warnings(store).join()).toContain("backupKey is not set");
+    expect(warnings(store)[0]).toContain("backupKey is not set");
   });
 });

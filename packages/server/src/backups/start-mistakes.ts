@@ -1,11 +1,11 @@
 import { isEngineError } from "@d-engine/core";
 import { currentStores } from "./ancestry.js";
-import type { ListedStore } from "./announce-store.js";
+import type { BackedUpNode } from "./backed-up-node.js";
 import type { BackupKey } from "./backup-key.js";
 import { readPiece } from "./backup-source.js";
 import type { BackupTarget } from "./backup-target.js";
 import { pointText } from "./choose-backup.js";
-import type { StoredStore } from "./stored-store.js";
+import type { Catalog, StoredStore } from "./stored-store.js";
 
 /**
  * Returns a warning if a store's first listing suggests that the store was started with a mistake
@@ -13,13 +13,15 @@ import type { StoredStore } from "./stored-store.js";
  */
 export async function findStartMistake(
   target: BackupTarget,
-  { catalog, store }: ListedStore,
+  catalog: Catalog,
+  { clusterId, origin }: Pick<BackedUpNode, "clusterId" | "origin">,
   key: BackupKey,
 ): Promise<string | undefined> {
+  const store = catalog.get(clusterId);
   // `ContinuousBackup` notices a different key in the store's own backups.
-  if (store.head !== undefined) return missingKey(target, store, key);
-  if (store.origin === undefined) return otherStore(target, [...catalog.values()]);
-  const parent = catalog.get(store.origin.parent ?? "");
+  if (store?.head !== undefined) return missingKey(target, store, key);
+  if (origin === undefined) return otherStore(target, [...catalog.values()]);
+  const parent = catalog.get(origin.parent ?? "");
   return parent && (missingKey(target, parent, key) ?? (await differentKey(target, parent, key)));
 }
 
