@@ -22,8 +22,16 @@ await redis.connect();
 
 // Read everything before anything is written, so that a refusal leaves no queue half copied.
 const queues = [];
+/** @type {string[]} */
+const inFlows = [];
 for (const name of names) queues.push(await readQueue(name));
 await redis.quit();
+if (inFlows.length > 0) {
+  fail(
+    `nothing was copied, because each of these jobs is part of a flow:\n${inFlows.join("\n")}\n` +
+      "Let the flows finish in Redis. If a child has failed, retry it or remove its parent.",
+  );
+}
 
 const engine = await SharedEngine.start(directory);
 for (const queue of queues) await writeQueue(queue);
@@ -50,12 +58,13 @@ async function readQueue(fullName) {
   for (const id of ids.flat().filter((id) => !id.startsWith("0:"))) {
     const job = (await Job.fromId(from, id)) ?? fail(`${key(id)} is gone; stop all workers first`);
     if (job.parentKey || (await redis.exists(key(`${id}:dependencies`), key(`${id}:processed`)))) {
-      fail(`${key(id)} is part of a flow. Nothing was copied; let the flow finish in Redis first`);
+      inFlows.push(key(id));
     }
     // The score of a delayed job is its due time, multiplied by 4,096, plus a counter.
     const score = await redis.zscore(key("delayed"), id);
     const dueAt = Math.floor(Number(score ?? 0) / 4_096);
-    const isNextRun = job.repeatJobKey && score !== null && job.attemptsStarted === 0;
+    // The new scheduler adds its next run again, but not a run that is already due.
+    const isNextRun = job.repeatJobKey && dueAt > Date.now() && job.attemptsStarted === 0;
     if (!isNextRun) jobs.push({ id, job, dueAt });
   }
   const [isPaused, failed] = [await from.isPaused(), await from.getFailedCount()];

@@ -82,6 +82,19 @@ describe.skipIf(!hasRedis)("examples/bullmq-from-redis", { timeout: 120_000 }, (
     expect(Math.abs(delayed[0]!.timestamp + delayed[0]!.delay - dueAt)).toBeLessThan(60_000);
   });
 
+  it("copies a scheduled run that is already due", async () => {
+    const from = closing(new Queue("reports", { connection }));
+    const { id } = await from.upsertJobScheduler("yearly", { pattern: "0 0 1 1 *" });
+    const redis = new Redis(connection);
+    await redis.zadd("bull:reports:delayed", (Date.now() - day) * 4_096, id!);
+    await redis.quit();
+
+    await copy("reports", "reports");
+    const to = await copied("reports");
+    expect(await to.getWaiting()).toMatchObject([{ name: "yearly" }]);
+    expect(await to.getJobSchedulers()).toEqual([]);
+  });
+
   it("copies a queue with a prefix that BullMQ 5 has paused", async () => {
     const from = closing(new Queue("held", { connection, prefix: "shop" }));
     for (const name of ["first", "second"]) await from.add(name, {});
