@@ -62,7 +62,7 @@ export function addMemberCommand(program: Command, io: CliIo, finish: Finish): v
       .command("replace")
       .description("let an empty node replace a member that has lost its data")
       .argument("<id>", "member id", readId)
-      .argument("[host:port]", "the member's address, if it has already been removed")
+      .argument("[host:port]", "the member's new address; needed if it has already been removed")
       .option("--force", "replace the member even if it is running", false),
   ).action((id: number, address: string | undefined, options: ReplaceCommandOptions) =>
     finish("writes", options, () => replace(id, address, options, io)),
