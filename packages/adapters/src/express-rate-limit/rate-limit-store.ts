@@ -39,8 +39,8 @@ export interface RateLimitStore {
 /** Options for `rateLimitStore`. */
 export interface RateLimitStoreOptions {
   /**
-   * Key prefix. Give each independent limiter its own prefix. A limiter that finds its prefix in
-   * use by a different limiter of this process emits a warning and counts separately.
+   * Key prefix. Give each independent limiter its own prefix. Limiters to which you give the same
+   * prefix and `windowMs` share their counts. Any other reuse of a prefix causes a warning.
    * @defaultValue "rate-limit/"
    */
   readonly prefix?: string;
