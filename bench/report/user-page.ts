@@ -66,7 +66,8 @@ function origin(result: BenchResult, questions: readonly Question[]): string[] {
     `${others.length === 0 ? "All" : "Some"} figures were measured in one run ${first}.`,
     ...others.map((run) => `Others were measured ${run}.`),
     ...(isDisturbed ? ["The machine's speed varied during some of the tests."] : []),
-    "Your machine will give other figures, so trust the ratios more than the absolute numbers.",
+    "Your machine will give other figures. Even the ratios depend on the speed of the processor and the disk,",
+    "and [can change by a third or more](internals/benchmarking.md#how-much-runs-differ) between runs.",
     "[Benchmarking](internals/benchmarking.md) has the full method and the commands.",
     "[Benchmark results](internals/benchmark-results.md) has all other measurements.",
   ];
