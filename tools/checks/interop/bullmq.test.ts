@@ -13,7 +13,10 @@ const stepsPerSeed = 80;
 const [first = 1, last = first] = (process.env.BULLMQ_SEEDS ?? `1-${repeats(10)}`)
   .split("-")
   .map(Number);
-const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+/** In seed 7, a job ends and asks for the next while a delayed job is due. */
+const pinned = process.env.BULLMQ_SEEDS === undefined ? [7] : [];
+const range = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+const seeds = [...new Set([...range, ...pinned])];
 
 const hasRedis = findValkey() !== undefined;
 if (!hasRedis) reportSkipped("BullMQ", "no valkey-server or redis-server (Debian: redis-server)");

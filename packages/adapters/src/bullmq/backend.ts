@@ -335,7 +335,9 @@ export class Backend extends BackendCommands implements IQueueBackend {
       operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
     const run = () => this.#consumer.run(token, fetchNext && !this.closing, inDraft, ending);
     try {
-      return await this.#consumer.ending(id, run);
+      const next = await this.#consumer.ending(id, run);
+      const mayClaim = next?.kind === "later" && !this.closing;
+      return mayClaim ? await this.#consumer.claimIfDeclined(token) : next;
     } catch (error) {
       // A full store gets here only if it has no room even for a lean ending.
       const isOutage =

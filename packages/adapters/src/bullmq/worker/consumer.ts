@@ -197,6 +197,20 @@ export class Consumer {
     }
   }
 
+  /**
+   * Claims in a transaction if the exchange that has just ended a job could not, as when a delayed
+   * job is due. Never rejects, because an error would be taken for a failure to end that job.
+   */
+  async claimIfDeclined(token: string): Promise<Claim> {
+    if (!this.#exchanger.hasDeclinedClaims || this.#isInterrupted) return LATER;
+    try {
+      return (await this.run(token, true, (_, claimNext) => claimNext())) ?? LATER;
+    } catch (error) {
+      this.#report(error);
+      return LATER;
+    }
+  }
+
   /** The job with this id, if this worker is running it. */
   held(id: string | undefined): HeldJob | undefined {
     return this.#held.get(String(id));

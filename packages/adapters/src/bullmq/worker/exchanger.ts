@@ -47,6 +47,8 @@ const charsMax = 256 * 1024;
 export class Exchanger {
   /** Whether the last exchange met a job that only a transaction can claim. */
   isStuck = false;
+  /** Whether the last exchange could not tell if a job is ready, as when a delayed job is due. */
+  hasDeclinedClaims = false;
   readonly #store: Batcher;
   readonly #queue: QueueKeys;
   /** Returns `undefined` while the worker must not claim. */
@@ -162,6 +164,7 @@ export class Exchanger {
     learnWrites(draft, revision);
     if (taken.length > 0) cache.forget(nameOf({ kind: "head", key: this.#queue.index.ready }));
     this.isStuck = stop === "stuck";
+    this.hasDeclinedClaims = stop !== "empty" && stop !== "more";
     const dueAt = peeked === "" ? undefined : numberAt(peeked, peeked.indexOf("/") + 1);
     let next = 0;
     for (const request of batch) {
@@ -175,7 +178,7 @@ export class Exchanger {
       if (token === undefined) resolve(undefined);
       else if (next < taken.length) resolve(this.#claimOf(taken[next++]!, revision));
       else if (stop === "empty") resolve({ kind: "idle", isBlocked: false, dueAt });
-      else resolve(ending === undefined && stop !== "more" ? "declined" : LATER);
+      else resolve(ending === undefined && this.hasDeclinedClaims ? "declined" : LATER);
     }
     cache.shrink();
   }
