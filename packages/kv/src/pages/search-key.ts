@@ -4,7 +4,8 @@
  * unit above every byte.
  */
 export class SearchKey {
-  units = new Uint16Array(256);
+  // The inferred type would be `Uint16Array<ArrayBuffer>`, which TypeScript before 5.7 rejects.
+  units: Uint16Array = new Uint16Array(256);
   length = 0;
   /** Whether the last search found the key. */
   isExact = false;
