@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
+import { openingPrograms } from "../readme/pages.js";
 import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { runTool } from "./run-tool.js";
@@ -29,7 +30,6 @@ const blocks = blocksOf("README.md", readme);
 const installation = blocks.find(({ language }) => language === "sh")!;
 const [, fileName = "", program = ""] =
   /Save this as `([\w.-]+)`:\n+```js [^\n]*\n(.*?)^```/ms.exec(readme)!;
-const examples = blocks.filter(({ language, mark }) => language === "js" && mark === "run");
 
 let folder: string;
 beforeEach(() => {
@@ -123,10 +123,10 @@ describe("a newcomer", () => {
       working!.kill("SIGKILL");
       expect(await nextLine(waiting!)).toContain(` ${waiting!.pid} `);
 
-      for (const { code: example, prints, line } of examples) {
+      for (const { code: example, prints, page, line } of openingPrograms()) {
         writeFileSync(join(project, `line-${line}.mjs`), example);
         const printed = await runTool(process.execPath, [`line-${line}.mjs`], { cwd: project });
-        expect(printed, `README.md:${line}`).toBe(prints);
+        expect(printed, `${page}:${line}`).toBe(prints);
       }
     },
   );

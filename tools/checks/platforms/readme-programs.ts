@@ -2,6 +2,7 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ExpectStatic } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
+import { openingPrograms } from "../readme/pages.js";
 import { readText } from "../tidy/checkout.js";
 
 const blocks = blocksOf("README.md", readText("README.md"));
@@ -25,13 +26,13 @@ export function copyPackageTo(project: string): void {
 /** Ignores the layout of printed objects, which differs in Bun. */
 const wordsOf = (text: string) => text.trim().split(/[\s,]+/);
 
-/** Runs the README's programs in a project that has d-engine installed. */
+/** Runs the README's takeover and the guides' first programs in a project that has d-engine. */
 export async function expectReadmeToWork(
   expect: ExpectStatic,
   project: string,
   start: (file: string) => Program,
 ) {
-  const [mailer, ...examples] = blocks.filter(({ language }) => language === "js");
+  const mailer = blocks.find(({ code }) => code.includes("runAsLeader"));
   writeFileSync(join(project, "app.mjs"), mailer!.code);
   const both = [start("app.mjs"), start("app.mjs")];
   const patience = { timeout: 60_000 };
@@ -51,8 +52,7 @@ export async function expectReadmeToWork(
     for (const { child } of both) child.kill("SIGKILL");
     await Promise.all(both.map(({ ended }) => ended));
   }
-  expect(examples).not.toEqual([]);
-  for (const { code, prints } of examples) {
+  for (const { code, prints } of openingPrograms()) {
     writeFileSync(join(project, "example.mjs"), code);
     const example = start("example.mjs");
     const exitCode = await example.ended;

@@ -12,3 +12,14 @@ export function listPages(): string[] {
 export function readBlocks(pages: readonly string[]): Block[] {
   return pages.flatMap((page) => blocksOf(page, readText(page)));
 }
+
+/** Returns the programs that open the guides to jobs, records, schedules and locks. */
+export function openingPrograms(): Block[] {
+  return ["jobs", "records", "schedules", "recipes"].map((name) => {
+    const [block] = readBlocks([`docs/${name}.md`]);
+    if (block?.language !== "js" || block.prints === undefined) {
+      throw new Error(`docs/${name}.md must open with a \`js run\` block and its output`);
+    }
+    return block;
+  });
+}
