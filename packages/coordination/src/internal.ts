@@ -1,6 +1,7 @@
 /** Internals shared with the console, the adapters and job queues. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
+export { newFrame, Task, underLock, withoutTaskFrames } from "./internal/call-frames.js";
 export { atDate } from "./internal/date-alarm.js";
 export { LazySignal } from "./internal/lazy-signal.js";
 export { isPassing } from "./internal/passing-errors.js";
@@ -16,6 +17,7 @@ export { timeOfId } from "./ownership/shared-lease.js";
 export { checkLeaseTtl } from "./ownership/shared-lease-pool.js";
 export { isCheck, isClient } from "./recipe-checks.js";
 export { recipePrefix, recipesRoot } from "./recipe-keys.js";
-export { dateMsOf, internalsOf, runningOn, scopeOf } from "./recipe-ports.js";
+export { dateMsOf, internalsOf, pausedMsOf, runningOn, scopeOf } from "./recipe-ports.js";
+export { inTurn } from "./records/update-turns.js";
 export type { Attempt, CommitPart } from "./transact/attempt.js";
 export { checkIn } from "./validate/validator.js";

@@ -1,4 +1,5 @@
 import { LeaseTime } from "@d-engine/client/internal";
+import { underLock } from "@d-engine/coordination/internal";
 import type { Clock, Timer } from "@d-engine/core";
 import { ExecutionError } from "./errors.js";
 import type { Lock } from "./lock.js";
@@ -23,7 +24,7 @@ export async function whileExtended<Result>(
   const extender = new Extender(setup);
   let result: Result;
   try {
-    result = await routine(extender.signal);
+    result = await underLock(routine, extender.signal);
   } catch (error) {
     // Rethrow the routine's error. The error event and the signal already report a lost lock.
     await extender.finish().catch(() => undefined);

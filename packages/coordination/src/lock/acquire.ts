@@ -6,6 +6,7 @@ import {
   isNumber,
 } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
+import { underLock } from "../internal/call-frames.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { QueueEntry } from "../queue/queue-entry.js";
@@ -99,7 +100,7 @@ export async function whileHeld<T>(
     const hold = await acquire(acquisition);
     let result: T;
     try {
-      result = await work(hold);
+      result = await underLock(work, hold);
       if (!hold.isReleased) hold.assertHeld();
     } finally {
       await hold.release();

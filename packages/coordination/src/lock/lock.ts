@@ -1,5 +1,6 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
+import { heldByCaller } from "../internal/call-frames.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "./acquire.js";
@@ -64,7 +65,7 @@ export async function acquireLock(
 ): Promise<Lock> {
   checkAcquireLock({ client, name, options });
   const keys = new QueueKeys("lock", name, 1);
-  return await acquire({ client, name, keys, value: "", mode: "wait", options });
+  return heldByCaller(await acquire({ client, name, keys, value: "", mode: "wait", options }));
 }
 
 /**
@@ -84,5 +85,5 @@ export async function tryLock(
 ): Promise<Lock | undefined> {
   checkTryLock({ client, name, options });
   const keys = new QueueKeys("lock", name, 1);
-  return await acquire({ client, name, keys, value: "", mode: "try", options });
+  return heldByCaller(await acquire({ client, name, keys, value: "", mode: "try", options }));
 }

@@ -2,6 +2,7 @@ import type { KeyRecord } from "@d-engine/client";
 import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { underLock } from "../internal/call-frames.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
@@ -98,7 +99,7 @@ async function runOnce<T>(
     try {
       const found = await resultOf(client, key, options);
       if (found !== undefined) return decode(found);
-      const result = await work(hold);
+      const result = await underLock(work, hold);
       return decode(await storeResult(client, hold, key, codec.encode(result)));
     } finally {
       await hold.release();

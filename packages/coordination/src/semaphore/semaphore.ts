@@ -1,5 +1,6 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
+import { heldByCaller } from "../internal/call-frames.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";
 import { QueueKeys } from "../queue/queue-keys.js";
@@ -49,7 +50,7 @@ export function semaphore(client: CoordinationClient, name: string, limit: numbe
     },
     async tryAcquire(options = {}) {
       checkTryAcquire({ options });
-      return await acquire({ client, name, keys, value: "", mode: "try", options });
+      return heldByCaller(await acquire({ client, name, keys, value: "", mode: "try", options }));
     },
   };
 }

@@ -9,6 +9,7 @@ import {
 } from "@d-engine/client/internal";
 import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { underTransaction } from "../internal/call-frames.js";
 import { spread } from "../internal/retry-backoff.js";
 import { isClient } from "../recipe-checks.js";
 import { pausedMsOf, runningOn } from "../recipe-ports.js";
@@ -100,7 +101,7 @@ async function runAttempt<T>(
   let result: T;
   try {
     const run = async (): Promise<T> => {
-      const returned = await work(attempt);
+      const returned = await underTransaction(work, attempt);
       await attempt.validated();
       return returned;
     };
