@@ -64,7 +64,8 @@ export class JobActions {
   /** `offersSignal` also offers a signal to a job that does not wait for one yet. */
   ofJob(job: JobRow, offersSignal = false): Child[] {
     const waitsFor = (kind: string) => job.waitingFor?.find((wait) => wait.kind === kind);
-    const hasTime = job.waitingFor === undefined || waitsFor("sleep") !== undefined;
+    const hasTime =
+      job.waitingFor === undefined || (waitsFor("sleep") ?? waitsFor("backoff")) !== undefined;
     const isOpen = job.state !== "completed" && job.state !== "failed";
     const signal = waitsFor("signal")?.name;
     const takesSignal =

@@ -102,7 +102,7 @@ function stepSpans(queue: QueueRef, step: StepRow): Span[] {
     state,
     startedAt,
     endedAt,
-    remark: jsonCode(step.result) || deadline,
+    remark: step.error ? errorText(step.error) : jsonCode(step.result) || deadline,
   };
   if (children === undefined) return [own];
   const { jobs, ...counts } = children;

@@ -13,7 +13,10 @@ export type {
   Job,
   JobAttempt,
   JobHandler,
+  StepContext,
+  StepDefaults,
   StepOptions,
+  StepResult,
   WaitForOptions,
 } from "./api/handler-types.js";
 export type {
@@ -25,11 +28,18 @@ export type {
   StepInfo,
   WorkerInfo,
 } from "./api/inspection-types.js";
-export { JobFailedError, PermanentFailure, RetryLater } from "./api/job-errors.js";
+export {
+  JobCanceledError,
+  JobFailedError,
+  PermanentFailure,
+  RetryLater,
+  StepFailedError,
+} from "./api/job-errors.js";
 export type {
   AddManyOptions,
   AddOptions,
   AddResult,
+  CancelOptions,
   ChangeOptions,
   FollowOptions,
   JobCounts,
@@ -46,9 +56,11 @@ export type {
   JobWorker,
   ListOptions,
   NewJob,
+  PostOptions,
   QueueOptions,
   QueueSettings,
   Retention,
+  RetryOptions,
 } from "./api/job-types.js";
 export { Queue, queue } from "./api/queue.js";
 export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";

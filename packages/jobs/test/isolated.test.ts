@@ -5,8 +5,9 @@ import type { Clock } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { JobFailedError, PermanentFailure, queue, type WorkOptions } from "../src/index.js";
 import { QueueStore } from "../src/store/queue-store.js";
+import { HOOK_MS_MAX } from "../src/worker/hook-limit.js";
 import { IDLE_MS_MAX, IsolatedHandlers } from "../src/worker/isolated/isolated-handlers.js";
-import { KILL_GRACE_MS, LOAD_MS_MAX, WRITE_MS_MAX } from "../src/worker/isolated/runner.js";
+import { KILL_GRACE_MS, LOAD_MS_MAX } from "../src/worker/isolated/runner.js";
 import { QueueWorker } from "../src/worker/queue-worker.js";
 import { testEngine } from "./engine-bed.js";
 import { fileWith, handlerWith, isAlive, shipped } from "./isolated-bed.js";
@@ -221,7 +222,7 @@ describe("a handler file", () => {
 
     const hanging = await bed.add({ do: "hang", flag });
     await expect.poll(() => existsSync(flag), often).toBe(true);
-    await bed.expire(WRITE_MS_MAX);
+    await bed.expire(HOOK_MS_MAX);
     await bed.expire(KILL_GRACE_MS);
     expect((await bed.errorOf(hanging)).message).toBe("onComplete did not finish in 30000 ms");
   });

@@ -72,7 +72,7 @@ describe("step", () => {
   it.each<[string, (job: Job<unknown>) => Promise<unknown>]>([
     ['"a" is used twice', (job) => job.step("a", () => 1).then(() => job.sleep("a", 1))],
     ["1000 steps", (job) => Promise.all(numbers(1_001).map((n) => job.step(`s${n}`, () => n)))],
-    ["of type Map", (job) => job.step("a", () => new Map())],
+    ['step "a" cannot be stored as JSON', (job) => job.step("a", () => 1n)],
     ["the limit is 1000000", (job) => job.step("a", () => "x".repeat(1e6))],
     [
       "steps exceed 16777216",

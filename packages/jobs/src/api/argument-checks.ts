@@ -1,3 +1,4 @@
+import { isDate } from "node:util/types";
 import type { CallOptions } from "@d-engine/client";
 import {
   CALL_CHECKS,
@@ -16,19 +17,28 @@ import {
   isText,
 } from "@d-engine/client/internal";
 import { isCheck, isClient } from "@d-engine/coordination/internal";
-import type { ChildJob, ChildOptions, StepOptions, WaitForOptions } from "./handler-types.js";
+import type {
+  ChildJob,
+  ChildOptions,
+  StepDefaults,
+  StepOptions,
+  WaitForOptions,
+} from "./handler-types.js";
 import type {
   AddManyOptions,
   AddOptions,
+  CancelOptions,
   ChangeOptions,
   FollowOptions,
   JobDefaults,
   JobOptions,
   ListOptions,
   NewJob,
+  PostOptions,
   QueueOptions,
   QueueSettings,
   Retention,
+  RetryOptions,
 } from "./job-types.js";
 import type { BatchOptions, WorkOptions } from "./worker-types.js";
 
@@ -97,15 +107,18 @@ const isOneBackoff = checkOf("either { fixedMs } or { firstMs, maxMs }", (value)
 });
 const isState = isOneOf("waiting", "delayed", "active", "completed", "failed");
 
-const defaultChecks: FieldChecks<JobDefaults> = {
-  delayMs: isDelay,
-  priority: isIntegerIn(-PRIORITY_MAX, PRIORITY_MAX),
+const attemptChecks: FieldChecks<StepDefaults> = {
   attempts: isIntegerIn(1, 1_000_000),
   backoff: (value, call, name) => {
     isBackoffShape(value, call, name);
     isOneBackoff(value, call, name);
   },
   timeoutMs: isDuration(1, 24),
+};
+const defaultChecks: FieldChecks<JobDefaults> = {
+  delayMs: isDelay,
+  priority: isIntegerIn(-PRIORITY_MAX, PRIORITY_MAX),
+  ...attemptChecks,
 };
 const childChecks: FieldChecks<ChildOptions> = { ...defaultChecks, runAt: isRunAt, group: isName };
 const jobChecks: FieldChecks<JobOptions> = {
@@ -154,7 +167,7 @@ export const checkConfigure = declareCall("configure", {
     }),
   }),
 });
-const workChecks: FieldChecks<Omit<WorkOptions<unknown>, "isolation">> = {
+const workChecks: FieldChecks<Omit<BatchOptions<unknown>, "size" | "waitMs">> = {
   concurrency: isIntegerIn(1, 10_000),
   ttlMs: isNumber,
   onError: isFunction,
@@ -169,6 +182,8 @@ const checkWorkArguments = declareCall("work", {
   options: isOptions<WorkOptions<unknown>>({
     ...workChecks,
     isolation: isOneOf("thread", "process"),
+    stepDefaults: isNested<StepDefaults>(attemptChecks),
+    checkReplay: isBoolean,
   }),
 });
 const isFileToIsolate = checkOf("the path or URL of a file if isolation is set", (value) => {
@@ -203,21 +218,41 @@ export const checkClose = declareOptions<{ readonly timeoutMs?: number }>("close
 });
 export const checkOnComplete = declareCall("onComplete", { write: isFunction });
 
+const methods: Readonly<Record<string, string>> = { signal: "waitFor", message: "receive" };
+
+export function checkStepName(kind: string, name: unknown): void {
+  isName(name, methods[kind] ?? kind, "name");
+}
+
 export const checkStep = declareCall("step", {
-  name: isName,
   work: isFunction,
-  options: isOptions<StepOptions<unknown>>({ onComplete: isFunction }),
+  options: isOptions<StepOptions<unknown>>({ ...attemptChecks, onComplete: isFunction }),
 });
-export const checkSleep = declareCall("sleep", { name: isName, delayMs: isDelay });
-const isWaitForOptions = isOptions<WaitForOptions>({ timeoutMs: isDelay });
-export const checkWaitFor = declareCall("waitFor", {
-  name: isName,
+/** A negative delay is over. */
+const isWaitTime = checkOf("a number of milliseconds, up to 36500 days", (value) => {
+  return Number.isFinite(value) && Number(value) <= 36_500 * dayMs;
+});
+export const checkSleep = declareCall("sleep", { delayMs: isWaitTime });
+export const checkSleepUntil = declareCall("sleepUntil", {
+  date: checkOf(
+    "a valid Date, milliseconds since the epoch, or an ISO 8601 time with a zone",
+    (value) => {
+      // A step returns a date as such a string.
+      const isIso =
+        typeof value === "string" && /^\d{4}-\d\d-\d\dT.*(?:Z|[+-]\d\d:\d\d)$/.test(value);
+      const isTime = isIso || isDate(value) || typeof value === "number";
+      return isTime && !Number.isNaN(new Date(value as number).getTime());
+    },
+  ),
+});
+const isWaitForOptions = isOptions<WaitForOptions>({ timeoutMs: isWaitTime });
+
+export function checkWaitOptions(call: string, options: unknown): void {
   // Ignoring a number here would make the job wait forever.
-  options: (value, call, name) => {
-    isObject(value ?? {}, call, name);
-    isWaitForOptions(value, call, name);
-  },
-});
+  isObject(options ?? {}, call, "options");
+  isWaitForOptions(options, call, "options");
+}
+
 const isQueue = checkOf("a Queue, or the name of one", (value) => {
   return typeof value === "string" || typeof Object(value).addMany === "function";
 });
@@ -245,6 +280,18 @@ export const checkSend = declareCall("send", {
   id: isName,
   name: isName,
   options: isChangeOptions,
+});
+export const checkPost = declareCall("post", {
+  id: isName,
+  options: isOptions<PostOptions>({ tx: isTransaction, id: isName }),
+});
+export const checkCancel = declareCall("cancel", {
+  id: isName,
+  options: isOptions<CancelOptions>({ tx: isTransaction, graceful: isBoolean }),
+});
+export const checkRetry = declareCall("retry", {
+  id: isName,
+  options: isOptions<RetryOptions>({ fromStep: isName }),
 });
 export const checkRemoveAll = declareCall("removeAll", { state: isState });
 const isFollowOptions = isOptions<FollowOptions>({ signal: CALL_CHECKS.signal });

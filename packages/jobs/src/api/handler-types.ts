@@ -27,7 +27,8 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
   readonly signal: AbortSignal;
   /**
    * Adds writes to the transaction that completes the job, so they happen exactly once. `write` may
-   * run several times, like the function of `transact`. If it throws, the attempt fails.
+   * run several times, like the function of `transact`. If it throws or takes over 30 seconds, the
+   * attempt fails.
    */
   onComplete(write: (tx: Transaction) => unknown): void;
   /**
@@ -45,7 +46,8 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
  * The job that a handler runs.
  *
  * A handler can divide its work into steps. After a failure or a wait, the handler starts again
- * from the top. A finished step does not run again, but returns its stored result.
+ * from the top. A finished step does not run again, but returns its stored result. Put side
+ * effects, reads, the time and random numbers in steps, so that each run takes the same path.
  *
  * A job may have up to 1,000 steps. Each step needs a different name of up to 400 bytes. A job that
  * breaks these rules fails without a retry.
@@ -56,28 +58,55 @@ export interface Job<Data> extends BatchJob<Data> {
    * stored a result under `name`, returns that result without running `work`. If the process dies
    * before the result is stored, `work` runs again.
    *
-   * A result is JSON of up to 1 MB. All results of a job may have 16 MiB together. If `work`
-   * throws, nothing is stored, and you may call `step` with the same name again.
+   * The result goes through `JSON.stringify`, and may have 1 MB. All results of a job may have 16 MiB
+   * together. If `work` throws, the step is retried up to `attempts` times in all. The worker runs other
+   * jobs between these attempts, and they do not count toward those of the job.
    *
    * @example
    * const receipt = await job.step("charge", () => charge(job.data.card), {
+   *   attempts: 5,
    *   onComplete: (tx, receipt) => tx.put(`receipts/${job.id}`, JSON.stringify(receipt)),
    * });
-   * @throws what `work` or `onComplete` throws
+   * @throws StepFailedError once the last attempt has failed
+   * @throws JobCanceledError after a graceful cancellation
+   */
+  step<Value>(
+    name: string,
+    work: (context: StepContext) => Promise<Value> | Value,
+    options: StepOptions<StepResult<Value>> & { readonly attempts: number },
+  ): Promise<StepResult<Value>>;
+  /**
+   * Without `attempts`, the step throws what `work` or `onComplete` throws, and its name is free again.
+   * If that error leaves the handler, the step runs again in the job's next attempt. If the handler
+   * catches the error and continues, later runs get a copy of it.
    */
   step<Value>(
     name: string,
     work: () => Promise<Value> | Value,
     options?: StepOptions<Value>,
   ): Promise<Value>;
+  /** A step without `attempts` may take its context too. */
+  step<Value>(
+    name: string,
+    work: (context: StepContext) => Promise<Value> | Value,
+    options?: StepOptions<StepResult<Value>>,
+  ): Promise<StepResult<Value>>;
   /**
    * Pauses the job for `delayMs` milliseconds, up to 100 years. The worker runs other jobs
-   * meanwhile, and the pause does not count as an attempt.
+   * meanwhile, and the pause does not count as an attempt. A negative delay is over at once.
    *
    * @example
    * await job.sleep("cool-off", 24 * 3_600_000);
    */
   sleep(name: string, delayMs: number): Promise<void>;
+  /**
+   * Like `sleep`, until a `Date`, a number of milliseconds since the epoch, or an ISO 8601 time with a
+   * zone. A date in the past is over at once.
+   *
+   * @example
+   * await job.sleepUntil("launch", new Date("2030-01-01T09:00:00Z"));
+   */
+  sleepUntil(name: string, date: Date | number | string): Promise<void>;
   /**
    * Waits for the value of `queue.send(id, name, value)`, which may have come earlier. Resolves to
    * `undefined` after `timeoutMs`. The worker runs other jobs meanwhile, and the wait does not
@@ -88,6 +117,15 @@ export interface Job<Data> extends BatchJob<Data> {
    * if (approval === undefined) throw new PermanentFailure("not approved within a week");
    */
   waitFor<Value = unknown>(name: string, options?: WaitForOptions): Promise<Value | undefined>;
+  /**
+   * Waits for the next message of `queue.post(id, value)`, which may have come earlier. Each message is
+   * received once, in order. `name` names this step, not the message. Resolves to `undefined` after
+   * `timeoutMs`. A call that has timed out or lost a `Promise.race` takes no message.
+   *
+   * @example
+   * const answer = await job.receive("answer-1", { timeoutMs: 24 * 3_600_000 });
+   */
+  receive<Value = unknown>(name: string, options?: WaitForOptions): Promise<Value | undefined>;
   /**
    * Adds a job to a queue exactly once, and waits for its result as `children` does.
    *
@@ -105,7 +143,9 @@ export interface Job<Data> extends BatchJob<Data> {
    * Adds up to 100,000 child jobs to a queue exactly once, waits until all have ended, and returns
    * their results in order. The worker runs other jobs meanwhile. Each child's result may take 32
    * MiB divided by the number of children. When this job ends for any reason, its unfinished
-   * children are canceled.
+   * children are canceled. While the queue is at `jobsMax`, this job waits for room.
+   *
+   * The children's data must be the same each time that the handler starts, or this job fails.
    *
    * @example
    * const sizes = await job.children("resize", images, paths.map((path) => ({ data: { path } })));
@@ -127,16 +167,70 @@ export interface Job<Data> extends BatchJob<Data> {
   ): Promise<PromiseSettledResult<Result>[]>;
 }
 
+/** The argument of a step's function. */
+export interface StepContext {
+  /**
+   * A UUID to pass to other services, so that they ignore a repeated request. It is the same in all
+   * attempts of the step. It differs between steps and between jobs, even if they have the same id.
+   */
+  readonly idempotencyKey: string;
+  /** The step's attempt, from 1. Without the option `attempts`, it starts at the job's attempt. */
+  readonly attempt: number;
+  /** Aborts with `job.signal`, after the step's `timeoutMs`, and at a graceful cancellation. */
+  readonly signal: AbortSignal;
+}
+
+/** What a step returns after its value has been through JSON. A `Date` becomes a string, for example. */
+export type StepResult<Value> = unknown extends Value
+  ? Value
+  : Value extends { toJSON(): infer Json }
+    ? Json
+    : Value extends string | number | boolean
+      ? Value
+      : Value extends symbol | ((...args: never[]) => unknown)
+        ? undefined
+        : Value extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
+          ? Record<never, never>
+          : Value extends readonly unknown[]
+            ? {
+                [At in keyof Value]:
+                  | Exclude<StepResult<Value[At]>, undefined>
+                  | (undefined extends Value[At] ? null : never);
+              }
+            : { [Field in keyof Value]: StepResult<Value[Field]> };
+
+/** The options that a worker can give to all its steps. */
+export interface StepDefaults {
+  /**
+   * How many times the step may run before it throws a `StepFailedError`, from 1 to 1,000,000. The
+   * step's function can throw `PermanentFailure` to give up early, or `RetryLater` to wait without
+   * using an attempt.
+   * @defaultValue the step's error goes to the handler at once
+   */
+  readonly attempts?: number;
+  /**
+   * The delay between the step's attempts, in the same form as for a job.
+   * @defaultValue the job's `backoff` option
+   */
+  readonly backoff?: NonNullable<JobOptions["backoff"]>;
+  /**
+   * Aborts the step's `signal`, and fails its attempt with `WAIT_TIMEOUT`, after this many milliseconds.
+   * @defaultValue no limit
+   */
+  readonly timeoutMs?: number;
+}
+
 /** Options for `step`. */
-export interface StepOptions<Value> {
+export interface StepOptions<Value> extends StepDefaults {
   /**
    * Adds writes to the transaction that stores the result, so they happen exactly once. It may run
-   * several times, like the function of `transact`. If it throws, the result is not stored either.
+   * several times, like the function of `transact`. If it throws or takes over 30 seconds, the step
+   * fails as if its function had thrown.
    */
   readonly onComplete?: (tx: Transaction, result: Value) => unknown;
 }
 
-/** Options for `waitFor`. */
+/** Options for `waitFor` and `receive`. */
 export interface WaitForOptions {
   /**
    * Milliseconds from when the job first reaches the wait.

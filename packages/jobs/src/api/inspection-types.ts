@@ -12,25 +12,27 @@ export interface AttemptInfo {
   readonly error: JobError | undefined;
 }
 
-/** A step, sleep, signal or set of children of a job. Times are in milliseconds since the epoch. */
+/** A step, sleep, signal, message or set of children of a job. Times are in milliseconds since the epoch. */
 export interface StepInfo {
   /** The method of the job that has made the entry. A signal also gets one when it is sent early. */
-  readonly kind: "step" | "sleep" | "signal" | "children";
+  readonly kind: "step" | "sleep" | "signal" | "message" | "children";
   /** The name that the handler has given to the step. */
   readonly name: string;
   /**
-   * A step appears once it is `done`. Only a signal can time out, and only children can fail. A wait
-   * is `abandoned` if the job has finished without it.
+   * A step appears once it has a stored result or failure. It is `waiting` between its attempts. A
+   * step or wait is `abandoned` if the job has finished without it, or was canceled gracefully.
    */
   readonly state: "waiting" | "done" | "timed-out" | "failed" | "abandoned";
   /** When the handler reached the step. `undefined` for a signal that came before that. */
   readonly startedAt: number | undefined;
   /** When the step ended. */
   readonly endedAt: number | undefined;
-  /** The deadline of a sleep, or of a wait for a signal. */
+  /** The deadline of a wait, or the time of a step's next attempt. */
   readonly until: number | undefined;
-  /** The result of a step, or the value of a signal. */
+  /** The result of a step, or the value of a signal or message. */
   readonly result?: unknown;
+  /** The last error of a step that has failed or is waiting for its next attempt. */
+  readonly error?: JobError;
   /** The number of children in each state, and up to 50 of them, unfinished and failed ones first. */
   readonly children?: {
     readonly unfinished: number;

@@ -1,4 +1,5 @@
 import { inspect } from "node:util";
+import { withoutTaskFrames } from "@d-engine/coordination/internal";
 import { checkRetryLater } from "./argument-checks.js";
 import type { JobError } from "./job-types.js";
 
@@ -85,9 +86,97 @@ export function failedChild(id: string, cause: JobError, step: string): JobFaile
   return Object.defineProperty(error, failedStep, { value: step });
 }
 
+/**
+ * The error of a step with the option `attempts`, once its last attempt has failed. It is the same
+ * each time that the handler starts again. If it leaves the handler, the job fails without a retry.
+ *
+ * @example
+ * try {
+ *   await job.step("charge", () => charge(job.data.card), { attempts: 3 });
+ * } catch (error) {
+ *   if (error instanceof StepFailedError) console.log(error.step, error.cause);
+ *   throw error;
+ * }
+ */
+export class StepFailedError extends Error {
+  override readonly name = "StepFailedError";
+  /** The name of the step. */
+  readonly step: string;
+  /** How often the step has failed. */
+  readonly attempts: number;
+  /** A copy of the last error, with its name, message and plain fields, but without its class. */
+  declare readonly cause: unknown;
+
+  constructor(step: string, attempts: number, cause: unknown) {
+    const { message, stack } = describeError(cause);
+    const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
+    super(`step ${JSON.stringify(step)} failed after ${count}: ${message}`, { cause });
+    this.step = step;
+    this.attempts = attempts;
+    // The frames of the step's function are more useful than ours, and the same in every run.
+    this.stack = [`${this.name}: ${this.message}`, ...(stack?.match(/^ +at .*/gm) ?? [])].join(
+      "\n",
+    );
+    Object.defineProperty(asPermanent(this), failedStep, { value: step });
+  }
+}
+
+const cancellation = Symbol.for("d-engine.job-canceled");
+
+/**
+ * The error that a step or wait throws after `cancel(id, { graceful: true })`. The handler may catch it
+ * and undo its work in further steps. If the error leaves the handler, the job is removed.
+ *
+ * @example
+ * try {
+ *   await job.waitFor("approved");
+ * } catch (error) {
+ *   if (error instanceof JobCanceledError) await job.step("notify", () => send(job.data));
+ *   throw error;
+ * }
+ */
+export class JobCanceledError extends Error {
+  override readonly name = "JobCanceledError";
+
+  constructor(jobId: string) {
+    super(`job ${JSON.stringify(jobId)} was canceled`);
+    Object.defineProperty(this, cancellation, { value: true });
+  }
+}
+
+export function isCancellation(error: unknown): boolean {
+  return property(error, cancellation) === true;
+}
+
+/** Returns the step whose stored failure is the error or one of its causes. */
 export function failedStepOf(error: unknown): string | undefined {
-  const step = property(error, failedStep);
-  return typeof step === "string" ? step : undefined;
+  const steps = causesOf(error, causesMax).map((one) => property(one, failedStep));
+  return steps.find((step) => typeof step === "string");
+}
+
+/**
+ * Returns an error, followed by its `cause`, the `errors` of an `AggregateError`, and so on. Each value
+ * appears once. It looks only inside those that `isOpened` accepts, and stops after about `linksMax`.
+ */
+export function causesOf(
+  error: unknown,
+  linksMax: number,
+  isOpened?: (link: unknown) => boolean,
+): unknown[] {
+  const chain = new Set([error]);
+  // Iterating over a set also visits what is added meanwhile.
+  for (const link of chain) {
+    if (isOpened?.(link) === false) continue;
+    const errors = property(link, "errors");
+    const count = typeof errors === "object" ? property(errors, "length") : 0;
+    const length = typeof count === "number" ? Math.min(count, linksMax) : 0;
+    const parts = Array.from({ length }, (_, at) => property(errors, at));
+    for (const cause of [property(link, "cause"), ...parts]) {
+      if (cause !== undefined && cause !== null) chain.add(cause);
+    }
+    if (chain.size > linksMax) break;
+  }
+  return [...chain];
 }
 
 /** Limits in bytes. They keep a job's record small enough to be written to a full store. */
@@ -105,7 +194,10 @@ export function describeError(error: unknown): JobError {
     const code = codeOf(error);
     const details = [...(code ? [`\nCode: ${code}`] : []), ...causeLines(error)].join("");
     if (typeof stack !== "string" && details === "") return described;
-    const trace = typeof stack === "string" ? stack : `${described.name}: ${described.message}`;
+    const trace =
+      typeof stack === "string"
+        ? withoutTaskFrames(stack)
+        : `${described.name}: ${described.message}`;
     // Cut the frames rather than the causes.
     return { ...described, stack: truncated(trace, bytesMax.stack - jsonBytes(details)) + details };
   } catch {
@@ -113,19 +205,8 @@ export function describeError(error: unknown): JobError {
   }
 }
 
-/** Follows `cause`, and the `errors` of an `AggregateError`, visiting each value once. */
 function causeLines(error: unknown): string[] {
-  const chain = new Set([error]);
-  // Iterating over a set also visits what is added meanwhile.
-  for (const link of chain) {
-    const errors = property(link, "errors");
-    const parts = Array.from({ length: causesMax + 1 }, (_, at) => property(errors, at));
-    for (const cause of [property(link, "cause"), ...(typeof errors === "object" ? parts : [])]) {
-      if (cause !== undefined && cause !== null) chain.add(cause);
-    }
-    if (chain.size > causesMax + 1) break;
-  }
-  const texts = [...chain]
+  const texts = causesOf(error, causesMax + 1)
     .slice(1, causesMax + 2)
     .map((cause, at) => (at < causesMax ? causeText(cause) : "…"));
   return texts.map((text) => `\nCaused by: ${text}`);
@@ -157,7 +238,7 @@ function codeOf(error: unknown): string {
 }
 
 /** A getter that throws counts as a missing property, so that the rest of the error is kept. */
-function property(value: unknown, key: PropertyKey): unknown {
+export function property(value: unknown, key: PropertyKey): unknown {
   try {
     return Object(value)[key];
   } catch {

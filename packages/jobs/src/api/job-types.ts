@@ -3,7 +3,7 @@ import type { Transaction, Validator } from "@d-engine/coordination";
 
 /**
  * The state of a job. A job that is held back by its group counts as `waiting`. One that sleeps, or
- * waits for a signal or for its children, counts as `delayed`.
+ * waits for a signal, a message or its children, counts as `delayed`.
  */
 export type JobState = "waiting" | "delayed" | "active" | "completed" | "failed";
 
@@ -92,10 +92,36 @@ export interface AddManyOptions {
   readonly tx?: Transaction;
 }
 
-/** Options for `cancel`, `remove` and `send`. */
+/** Options for `remove` and `send`. */
 export interface ChangeOptions {
   /** Makes the change part of this transaction, which must be on the same store. */
   readonly tx?: Transaction;
+}
+
+/** Options for `cancel`. */
+export interface CancelOptions extends ChangeOptions {
+  /**
+   * Lets the handler undo its work. Running steps finish first, although their `signal` aborts. Then
+   * the current or next step or wait throws a `JobCanceledError`, and later steps run as usual. A job
+   * that is not running and has stored no step is removed at once.
+   * @defaultValue false
+   */
+  readonly graceful?: boolean;
+}
+
+/** Options for `post`. */
+export interface PostOptions extends ChangeOptions {
+  /** The message's id, up to 400 bytes. The job accepts only one message with this id. */
+  readonly id?: string;
+}
+
+/** Options for `retry`. */
+export interface RetryOptions {
+  /**
+   * Forgets the step or wait with this name, and all that began after it had ended. They run again.
+   * Steps that had succeeded get new idempotency keys.
+   */
+  readonly fromStep?: string;
 }
 
 /** Options for `add`. */
@@ -175,7 +201,7 @@ export interface JobReason {
    * - `concurrency`, `rate`: the queue is at that limit.
    * - `group`, `job`: another job with the same `group` or `dedupe` key comes first.
    * - `scheduled`, `backoff`, `sleep`: the job waits for a time.
-   * - `signal`, `children`: a step of the job waits for these.
+   * - `signal`, `message`, `children`: a step of the job waits for these.
    * - `ready`: nothing holds the job back, and a worker has a free slot.
    * - `failed`: the job has no attempt left.
    */
@@ -191,6 +217,7 @@ export interface JobReason {
     | "backoff"
     | "sleep"
     | "signal"
+    | "message"
     | "children"
     | "ready"
     | "failed";
@@ -204,8 +231,8 @@ export interface JobReason {
 
 /** Something that a delayed job waits for. */
 export interface JobWait {
-  /** `job` stands for the running job with the same `dedupe` key. */
-  readonly kind: "sleep" | "signal" | "children" | "job";
+  /** `backoff` is a step's next attempt. `job` is the running job with the same `dedupe` key. */
+  readonly kind: "sleep" | "signal" | "message" | "children" | "backoff" | "job";
   /** The name of the step, or the id of the other job. */
   readonly name: string;
 }

@@ -1,7 +1,7 @@
 import type { CallOptions, EngineClient } from "@d-engine/client";
 import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
-import { checkIn, runningOn } from "@d-engine/coordination/internal";
+import { checkIn, inTurn, runningOn } from "@d-engine/coordination/internal";
 import { readHistory } from "../history/read-history.js";
 import { inspectJob, listPage, readStatus } from "../inspect/inspect-queue.js";
 import { addJobs } from "../store/add-jobs.js";
@@ -9,6 +9,8 @@ import { Bulk, type Repair } from "../store/bulk.js";
 import { followJob } from "../store/follow-job.js";
 import { historySourceOf } from "../store/history-source.js";
 import { JobAdder } from "../store/job-adder.js";
+import { RESULT_BYTES_MAX } from "../store/journal-entry.js";
+import { postMessage } from "../store/mailbox.js";
 import {
   type AddRules,
   type PreparedJob,
@@ -30,7 +32,7 @@ import {
   removeJob,
   retryJob,
 } from "../store/repairs.js";
-import { RESULT_BYTES_MAX, runNow, sendSignal } from "../store/waits.js";
+import { cancelGracefully, runNow, sendSignal } from "../store/waits.js";
 import { Batches } from "../worker/batches.js";
 import { inlineHandlers } from "../worker/handlers.js";
 import { IsolatedHandlers } from "../worker/isolated/isolated-handlers.js";
@@ -38,6 +40,7 @@ import { QueueWorker } from "../worker/queue-worker.js";
 import {
   checkAdd,
   checkAddMany,
+  checkCancel,
   checkChange,
   checkConfigure,
   checkCounts,
@@ -46,8 +49,10 @@ import {
   checkHistory,
   checkId,
   checkList,
+  checkPost,
   checkQueue,
   checkRemoveAll,
+  checkRetry,
   checkSend,
   checkWork,
   checkWorkInBatches,
@@ -59,6 +64,7 @@ import type {
   AddManyOptions,
   AddOptions,
   AddResult,
+  CancelOptions,
   ChangeOptions,
   FollowOptions,
   JobCounts,
@@ -69,8 +75,10 @@ import type {
   JobState,
   ListOptions,
   NewJob,
+  PostOptions,
   QueueOptions,
   QueueSettings,
+  RetryOptions,
 } from "./job-types.js";
 import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
 
@@ -236,6 +244,32 @@ export class Queue<Data = unknown, Result = unknown> {
     return await runningOn(store.client, () => store.change(send));
   }
 
+  /**
+   * Appends a message to a job's mailbox, from which `job.receive` takes the messages in order. The
+   * value is JSON of up to 1 MB, and `undefined` arrives as `null`.
+   *
+   * Resolves to false, and stores nothing, if the job does not exist or has finished. It also does so
+   * if the job has already got a message with the same `options.id`.
+   *
+   * @example
+   * await videos.post(id, { comment: "Nice!" }, { id: "webhook-17" });
+   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has been sent 1,000
+   *   messages or 16 MiB; `DISK_FULL`; `VERSION_MISMATCH` if a worker of the queue is too old
+   */
+  async post(id: string, value?: unknown, options?: PostOptions): Promise<boolean> {
+    checkPost({ id, options });
+    const store = this.#store;
+    const { client, keys } = store;
+    const json = storableJson(value ?? null, "post: the value", RESULT_BYTES_MAX);
+    const message = { id: options?.id ?? undefined, json };
+    const post = (change: QueueChange) => postMessage(change, id, message);
+    if (options?.tx) return await store.changesIn(options.tx).inTurn(store, post);
+    // Taking turns keeps the order of this process's calls, and spares them conflicts.
+    return await runningOn(client, () =>
+      inTurn(client, keys.message(id), {}, () => store.change(post)),
+    );
+  }
+
   /** Returns a job, or `undefined` if it does not exist. Its data is not passed through the check. */
   async get(id: string, options?: CallOptions): Promise<JobInfo<Data, Result> | undefined> {
     checkId("get", id, options);
@@ -344,9 +378,17 @@ export class Queue<Data = unknown, Result = unknown> {
    * Removes an unfinished job, and cancels its unfinished children. If the job is running,
    * `job.signal` aborts. The job is then removed when the handler ends, or after five seconds, and
    * its `onComplete` writes are dropped. Resolves to false if there is no such job.
+   *
+   * With `graceful`, the handler gets a `JobCanceledError` instead, so that it can undo its work.
+   *
+   * @example
+   * await videos.cancel(id, { graceful: true });
+   * @throws EngineError `VERSION_MISMATCH` if `graceful` is set and a worker of the queue is too old
    */
-  cancel(id: string, options?: ChangeOptions): Promise<boolean> {
-    return this.#changeJob("cancel", id, cancelJob, options);
+  async cancel(id: string, options?: CancelOptions): Promise<boolean> {
+    checkCancel({ id, options });
+    const repair = options?.graceful ? cancelGracefully : cancelJob;
+    return await changeJob(this.#store, id, repair, options?.tx ?? undefined);
   }
 
   /** Like `cancel`, but also removes a completed or failed job. */
@@ -356,33 +398,44 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Puts a failed job at the back of the queue, even if the queue is full. The job gets all its
-   * attempts again, and keeps its finished steps. If it failed because of children, those children
-   * run again.
+   * attempts again, and keeps its finished steps. The step that has failed the job runs again.
+   * Failed and unfinished children continue too, with their ids and their finished steps.
    *
    * Resolves to false if there is no failed job with this id. It also resolves to false if an
    * unfinished job with the same `dedupe` key has newer data.
+   *
+   * @example
+   * await videos.retry(id, { fromStep: "encode" });
+   * @throws EngineError `INVALID_REQUEST` if the job has no step `fromStep`. Also if `fromStep` is
+   *   missing although the handler ran further steps, such as a refund, after the last failure of a step
+   *   with `attempts` or of a child. `VERSION_MISMATCH` if a worker of the queue is too old.
    */
-  retry(id: string): Promise<boolean> {
-    return this.#changeJob("retry", id, retryJob);
+  async retry(id: string, options?: RetryOptions): Promise<boolean> {
+    checkRetry({ id, options });
+    const repair = retryJob({ fromStep: options?.fromStep ?? undefined });
+    return await changeJob(this.#store, id, repair, undefined);
   }
 
   /**
-   * Puts a job that is delayed, backing off or sleeping at the back of the queue. Resolves to false
-   * if there is no such job. A job that waits for a signal, for children or for another job is not
-   * moved.
+   * Ends the delay, backoff or sleep of a job, so that it waits only for a worker. Resolves to false
+   * if there is no such job. A job that waits for a signal, a message, children or another job is
+   * not moved.
    */
   runNow(id: string): Promise<boolean> {
     return this.#changeJob("runNow", id, runNow);
   }
 
   /**
-   * Calls `retry` for all jobs that have failed so far, oldest first, and resolves to their number.
+   * Calls `retry` for all jobs that have failed so far, oldest first, and resolves to their number. It
+   * skips the jobs for which `retry` needs `fromStep`.
    *
    * @throws EngineError `KEY_NOT_FOUND` if the queue does not exist; `OUTCOME_UNKNOWN` if an error
    *   interrupts it, in which case another call does the rest
    */
   retryAll(): Promise<number> {
-    return this.#inBulk("retryAll", (bulk) => bulk.each("failed", "ascending", retryJob));
+    return this.#inBulk("retryAll", (bulk) =>
+      bulk.each("failed", "ascending", retryJob({ skipsRefused: true })),
+    );
   }
 
   /**

@@ -3,6 +3,7 @@
  * its propagator and context manager on a global, so this needs no dependency, and does nothing in
  * a program that does not trace.
  */
+import { AsyncResource } from "node:async_hooks";
 
 /** Headers such as `traceparent`. */
 export type TraceCarrier = Readonly<Record<string, string>>;
@@ -43,14 +44,26 @@ export function currentTrace(): TraceCarrier | undefined {
   return chars === 0 ? undefined : carrier;
 }
 
-/** Returns a function that runs its argument in the given trace, on top of the caller's context. */
-export function tracer(): <T>(carrier: TraceCarrier | undefined, run: () => T) => T {
-  // A handler starts from whichever callback woke the worker, whose context must not leak into it.
-  let base = registered().context?.active();
+export type JobContexts = <T>(carrier: TraceCarrier | undefined, run: () => T) => T;
+
+/**
+ * Returns a function that runs its argument in the given trace, in a copy of the caller's async context.
+ * A handler starts from whichever callback woke the worker, whose context must not leak into it.
+ */
+export function jobContexts(): JobContexts {
+  const base = newScope();
   return (carrier, run) => {
+    // `enterWith` changes the current scope, so each run gets its own.
+    const scope = base.runInAsyncScope(newScope);
     const { context, propagation } = registered();
-    if (context === undefined || propagation === undefined) return run();
-    base ??= context.active();
-    return context.with(carrier ? propagation.extract(base, carrier, getter) : base, run);
+    if (context === undefined || propagation === undefined) return scope.runInAsyncScope(run);
+    return scope.runInAsyncScope(() => {
+      const active = context.active();
+      return context.with(carrier ? propagation.extract(active, carrier, getter) : active, run);
+    });
   };
+}
+
+function newScope(): AsyncResource {
+  return new AsyncResource("d-engine.job");
 }

@@ -1,5 +1,5 @@
 import type { Transaction } from "@d-engine/coordination";
-import type { JobAttempt } from "./handler-types.js";
+import type { JobAttempt, StepDefaults } from "./handler-types.js";
 
 /** Options for `work`. */
 export interface WorkOptions<Data> {
@@ -17,7 +17,7 @@ export interface WorkOptions<Data> {
    * from being killed, for jobs that may run out of memory, and for tsx on Node.js 20. Programs that
    * a process has started are killed with it, except on Windows.
    *
-   * An `onComplete` function may take 30 seconds. Its `tx` cannot be passed to the methods of a queue.
+   * The `tx` of an `onComplete` function cannot be passed to the methods of a queue.
    *
    * @example
    * videos.work(new URL("./encode.mjs", import.meta.url), { isolation: "process" });
@@ -47,7 +47,8 @@ export interface WorkOptions<Data> {
   /**
    * Adds writes to the transaction in which a job becomes `failed`, so they happen exactly once. That
    * includes a last attempt that ends in a timeout or a crash. It may run several times, like the
-   * function of `transact`. If it throws, the job fails without its writes, and the worker warns.
+   * function of `transact`. If it throws or takes over 30 seconds, the job fails without its writes,
+   * and the worker warns.
    *
    * @example
    * mails.work((job) => send(job.data), {
@@ -63,10 +64,27 @@ export interface WorkOptions<Data> {
    * mails.work((job) => send(job.data), { backoff: (error, job) => job.attempt * 10_000 });
    */
   readonly backoff?: (error: unknown, job: JobAttempt<Data>) => number | undefined;
+  /**
+   * Options for all steps that this worker runs. A step's own options replace them one by one.
+   *
+   * @example
+   * mails.work((job) => job.step("send", () => send(job.data)), { stepDefaults: { attempts: 5 } });
+   */
+  readonly stepDefaults?: StepDefaults;
+  /**
+   * For tests. Starts the handler again after every step, and fails the job if the handler then takes
+   * another path. That exposes a read, a date or a random number outside a step.
+   *
+   * @example
+   * mails.work((job) => job.step("send", () => send(job.data)), { checkReplay: true });
+   * @defaultValue false
+   */
+  readonly checkReplay?: boolean;
 }
 
 /** Options for `workInBatches`. Here `concurrency` counts batches, not jobs. */
-export interface BatchOptions<Data> extends Omit<WorkOptions<Data>, "isolation"> {
+export interface BatchOptions<Data>
+  extends Omit<WorkOptions<Data>, "isolation" | "stepDefaults" | "checkReplay"> {
   /** The most jobs in a batch, from 1 to 1,000. */
   readonly size: number;
   /**
@@ -98,7 +116,7 @@ export interface Worker extends AsyncDisposable {
   /**
    * Stops taking jobs, and waits up to `timeoutMs` (30 seconds by default) for the running jobs. If
    * a job is still running then, its signal aborts and it returns to the front of the queue. That
-   * attempt does not count.
+   * attempt does not count. A job with steps returns to the queue before its next step.
    */
   close(options?: { readonly timeoutMs?: number }): Promise<void>;
 }

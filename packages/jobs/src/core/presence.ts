@@ -31,6 +31,8 @@ export interface Membership {
 export interface WorkerCard {
   /** How many jobs the worker runs at once. */
   readonly slots: number;
+  /** Set by workers of `queue()` since 0.5.0. */
+  readonly readsJournals?: true;
   /** The `limiter` of a BullMQ worker. */
   readonly rate?: { readonly max: number; readonly perMs: number };
 }

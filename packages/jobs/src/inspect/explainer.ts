@@ -1,6 +1,6 @@
 import type { CallOptions } from "@d-engine/client";
 import { assertNever } from "@d-engine/core";
-import type { JobReason, JobWait } from "../api/job-types.js";
+import type { JobReason } from "../api/job-types.js";
 import { numberAt } from "../core/sortable.js";
 import {
   EXTENDED,
@@ -8,6 +8,7 @@ import {
   NEVER,
   type NextEntry,
   parse,
+  type StoredWait,
   textOf,
 } from "../store/job-record.js";
 import { isHeldBack } from "../store/queue-change.js";
@@ -124,10 +125,10 @@ export class Explainer {
     return delayReason(runAt, { attempt: attempts, attemptsMax, error });
   }
 
-  async #ofWait({ runAt = NEVER, waits, brood }: JobRecord, wait: JobWait): Promise<JobReason> {
+  async #ofWait({ runAt = NEVER, waits, brood }: JobRecord, wait: StoredWait): Promise<JobReason> {
     const name = JSON.stringify(wait.name);
     // `runAt` is the earliest deadline, and the record does not say whose.
-    const ownsDeadline = waits!.filter(({ kind }) => kind !== "children").length === 1;
+    const ownsDeadline = waits!.filter(({ kind, why }) => kind !== "children" || why).length === 1;
     const deadline = runAt < NEVER ? { until: runAt } : {};
     const until = runAt < NEVER && ownsDeadline ? ` until ${timeText(runAt)}` : "";
     switch (wait.kind) {
@@ -139,11 +140,25 @@ export class Explainer {
           message: `It is waiting for the signal ${name}${until}.`,
           ...deadline,
         };
+      case "message":
+        return {
+          kind: "message",
+          message: `It is waiting for a message in step ${name}${until}.`,
+          ...deadline,
+        };
+      case "backoff":
+        return {
+          kind: "backoff",
+          message: `It is backing off in step ${name}${until}: ${wait.why}.`,
+          ...deadline,
+        };
       case "job": {
         const message = `It is behind job ${name}, which has the same dedupe key.`;
         return { kind: "job", message, behind: wait.name };
       }
       case "children": {
+        if (wait.why !== undefined)
+          return { kind: "children", message: `It is waiting in step ${name}: ${wait.why}.` };
         const prefix = this.#store.keys.children(brood!, wait.name);
         const { count } = await this.#store.read({ prefix }, { ...this.#options, countOnly: true });
         return { ...childrenReason(count, wait.name), ...deadline };

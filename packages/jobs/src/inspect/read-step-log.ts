@@ -1,31 +1,50 @@
 import type { ChildInfo, StepInfo } from "../api/inspection-types.js";
-import { changed, NEVER, type StoredJob } from "../store/job-record.js";
+import { describeError } from "../api/job-errors.js";
+import { NEVER, type StoredJob } from "../store/job-record.js";
+import { type JournalEntry, parseEntryKey, type StoredStep } from "../store/journal-entry.js";
 import type { QueueStore } from "../store/queue-store.js";
-import type { Children, LoadedStep } from "../worker/steps/attempt-port.js";
-import { readSteps } from "../worker/steps/read-steps.js";
+import { type Children, readJournal } from "../store/read-journal.js";
+
+/** All that is stored about one call. */
+type LoggedStep = JournalEntry & Pick<StoredStep, "result" | "count" | "queue">;
 
 const childrenListed = 50;
 
 /** Lists the steps of a job in the order in which its handler reached them. */
-export async function readStepLog(
-  store: QueueStore,
-  { id, record }: StoredJob,
-): Promise<StepInfo[]> {
-  // With `failedStep`, the children that have failed would count as not yet added.
-  const loaded = await readSteps(store, { id, record: changed(record, { failedStep: undefined }) });
-  const context = { now: store.now(), finishedAt: record.finishedAt };
-  const timeOf = ({ since, at }: LoadedStep) => since ?? at ?? 0;
-  return [...loaded.steps]
-    .sort(([, a], [, b]) => timeOf(a) - timeOf(b) || a.revision - b.revision)
-    .map(([key, stored]) => {
-      const slash = key.indexOf("/");
-      const [kind, name] = [key.slice(0, slash) as StepInfo["kind"], key.slice(slash + 1)];
-      const until = stored.until === NEVER ? undefined : stored.until;
+export async function readStepLog(store: QueueStore, job: StoredJob): Promise<StepInfo[]> {
+  const { entries, steps, messages, children } = await readJournal(store, job);
+  const context = { now: store.now(), finishedAt: job.record.finishedAt };
+  const calls = [...new Set([...entries.keys(), ...steps.keys()])].flatMap((key) => {
+    const [entry = {}, stored] = [entries.get(key), steps.get(key)];
+    const { result } = (entry.message === undefined ? stored : messages[entry.message]) ?? {};
+    const step: LoggedStep = { ...entry, ...stored, result };
+    // Other entries say only that a step has started, or that `retry` has forgotten it.
+    if ((stored ?? entry.order ?? entry.until) === undefined) return [];
+    const since = stored === undefined ? entry.since : stored.since;
+    return { key, step, since, time: since ?? step.at ?? 0, revision: stored?.revision ?? 0 };
+  });
+  return calls
+    .sort(
+      (a, b) =>
+        a.time - b.time || (a.step.after ?? 0) - (b.step.after ?? 0) || a.revision - b.revision,
+    )
+    .map(({ key, step, since }) => {
+      const { kind: stored, name } = parseEntryKey(key);
+      const kind = stored === "failure" ? "step" : stored;
+      const until = step.until === NEVER ? undefined : step.until;
       const end =
         kind === "children"
-          ? endOfChildren(stored, loaded.children.get(name), context)
-          : endOfStep(kind, stored, context);
-      return { kind, name, startedAt: stored.since, until, ...end };
+          ? endOfChildren(step, children.get(name), context)
+          : endOfStep(kind, step, context);
+      const error = step.error && ("message" in step.error ? step.error : step.error.value);
+      return {
+        kind,
+        name,
+        startedAt: since,
+        until,
+        ...end,
+        ...(step.error && { error: describeError(error) }),
+      };
     });
 }
 
@@ -36,25 +55,26 @@ interface Context {
 
 type End = Pick<StepInfo, "state" | "endedAt" | "result" | "children">;
 
-function endOfStep(kind: StepInfo["kind"], stored: LoadedStep, { now, finishedAt }: Context): End {
-  const { at, until = NEVER, result } = stored;
+function endOfStep(kind: StepInfo["kind"], stored: LoggedStep, { now, finishedAt }: Context): End {
+  const { at, until = NEVER, result, threw } = stored;
+  if (threw !== undefined)
+    return { state: threw === "failure" ? "failed" : "abandoned", endedAt: at };
   if (result !== undefined) return { state: "done", endedAt: at, result };
   // Nothing is written when a deadline passes.
-  const endedAt = at ?? (until <= (finishedAt ?? now) ? until : undefined);
-  if (endedAt !== undefined) return { state: kind === "signal" ? "timed-out" : "done", endedAt };
+  const endedAt = at ?? (kind !== "step" && until <= (finishedAt ?? now) ? until : undefined);
+  if (endedAt !== undefined)
+    return { state: kind === "signal" || kind === "message" ? "timed-out" : "done", endedAt };
   return { state: finishedAt === undefined ? "waiting" : "abandoned", endedAt: finishedAt };
 }
 
-function endOfChildren(stored: LoadedStep, known: Children | undefined, context: Context): End {
+function endOfChildren(stored: LoggedStep, known: Children | undefined, context: Context): End {
   const { count = 0, queue = "" } = stored;
   const ended = [...(known?.ended.values() ?? [])].map(({ id, at, error }): ChildInfo => {
     return { queue, id, state: error === undefined ? "completed" : "failed", endedAt: at, error };
   });
-  // A child that has ended between the two reads is in both.
-  const open = [...(known?.open ?? [])].flatMap(([index, child]): ChildInfo[] =>
-    known?.ended.has(index)
-      ? []
-      : [{ ...child, state: "unfinished", endedAt: undefined, error: undefined }],
+  const open = [...(known?.open.values() ?? [])].flatMap(
+    ({ queue, id, isSuspended }): ChildInfo[] =>
+      isSuspended ? [] : [{ queue, id, state: "unfinished", endedAt: undefined, error: undefined }],
   );
   const failed = ended.filter(({ state }) => state === "failed");
   const completed = ended.filter(({ state }) => state === "completed");

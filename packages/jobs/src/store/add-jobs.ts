@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
 import { addDeduped, countNewDeduped } from "./dedupe.js";
-import { type JobRecord, parseRecord } from "./job-record.js";
+import { changed, type JobRecord, parseRecord } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { QueueChange } from "./queue-change.js";
 
@@ -49,7 +49,8 @@ export async function addJobs(
       results.push({ id, added: false });
     else {
       if (id !== undefined) takeId(change, id, free.get(id));
-      results.push({ id: change.insert(id, record, json), added: true });
+      const unique = id === undefined ? record : changed(record, { nonce: change.order() });
+      results.push({ id: change.insert(id, unique, json), added: true });
     }
   }
   return results;

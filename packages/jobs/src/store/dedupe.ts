@@ -3,6 +3,7 @@
  * then, and is delayed until the first has ended. New data goes to the last one that can still take it.
  */
 import type { AddResult } from "../api/job-types.js";
+import { markOrphans } from "./family.js";
 import { changed, type JobRecord, NEVER, type StoredJob } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { Departure, QueueChange } from "./queue-change.js";
@@ -53,6 +54,7 @@ export async function addDeduped(change: QueueChange, job: PreparedJob): Promise
   if (old !== undefined) {
     // A retried job that waits behind another may have the steps of its old data.
     if (old.record.startedAt !== undefined) change.deleteSteps(old.id, old.record);
+    if (old.record.brood !== undefined) markOrphans(change, old.record.brood, true);
     await replace(change, old, job);
     return { id: old.id, added: false };
   }
@@ -78,6 +80,7 @@ async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): P
     dedupe: renewed,
     attempts: 0,
     crashes: undefined,
+    brood: undefined,
   };
   const wanted = job.record.dedupe!;
   if (wanted.latestAt !== undefined && runAt !== undefined && startedAt === undefined) {

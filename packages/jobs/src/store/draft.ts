@@ -56,6 +56,12 @@ export class Draft {
     this.writes.set(key, { kind: "delete", keys: key });
   }
 
+  /** Puts a value, or deletes the key if there is none. */
+  set(key: string, value: string | undefined): void {
+    if (value === undefined) this.delete(key);
+    else this.put(key, value);
+  }
+
   /** Deletes all keys with a prefix that ends in a slash, including those written so far. */
   clear(prefix: string): void {
     if (!this.#cleared.includes(prefix)) this.#cleared.push(prefix);

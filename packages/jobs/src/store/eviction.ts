@@ -44,12 +44,14 @@ export async function evictionFor(
     if (limit <= 0) break;
     for (const { key, value, isInTwin } of (await readIndex(store, keys, state, { limit }))
       .entries) {
-      const { id, bytes } = parse<Entry>(value);
+      const { id, bytes, brood } = parse<Entry>(value);
       // The transaction replaces this job.
       if (written.has(keys.job(id))) continue;
       conditions.push({ key, exists: true });
       for (const one of [key, ...keys.ofFinished(id, isInTwin)])
         deletes.push({ kind: "delete", keys: one });
+      if (brood !== undefined)
+        deletes.push({ kind: "put", key: keys.orphans + brood, value: "true" });
       needed.keys -= finishedJob.keys;
       needed.bytes -= bytesMin + bytes;
       if (needed.keys <= 0 && needed.bytes <= 0) return txnParts(conditions, deletes);

@@ -4,17 +4,25 @@
  *
  * A parent may have more children than one transaction can cancel. Its end therefore only writes
  * `orphans/BROOD`, and `cancelOrphans` does the rest, in the caller or in any worker of the queue.
+ *
+ * A parent that has failed may be retried, so its children are only suspended: they are removed like
+ * canceled jobs, but their journals and their keys under `child/` stay until the parent is gone.
  */
 import type { JobError } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
 import type { Departure, QueueChange } from "./queue-change.js";
-import { endWait } from "./waits.js";
 
 /** The value of a key under `child/`. */
 export interface OpenChild {
   readonly queue: string;
   readonly id: string;
+  readonly isSuspended?: true;
+  /** Names the children of a suspended child. */
+  readonly brood?: string | undefined;
 }
+
+/** The value of `orphans/BROOD`: `true` to cancel the children, or the key from which to suspend them. */
+export type Orphans = true | { readonly suspendFrom: string };
 
 /** How a child has ended. */
 export interface ChildResult {
@@ -24,11 +32,19 @@ export interface ChildResult {
   /** As JSON. */
   readonly result?: string | undefined;
   readonly error?: JobError | undefined;
+  /** Set if the child was retried on its own and has completed. A retry of the parent takes this result. */
+  readonly retried?: { readonly result: string | undefined };
+}
+
+export function markOrphans({ store, draft }: QueueChange, brood: string, orphans: Orphans): void {
+  draft.put(store.keys.orphans + brood, JSON.stringify(orphans));
+  draft.put(store.keys.orphaned, "");
 }
 
 /** Marks the unfinished children of a job that has ended. Returns whether there are any. */
-export async function orphanChildren(change: QueueChange, brood: string): Promise<boolean> {
+export async function orphanChildren(change: QueueChange, parent: Departure): Promise<boolean> {
   const { store, draft } = change;
+  const brood = parent.record.brood!;
   // Only the parent adds children, and the commit checks that its attempt is over.
   const children = { prefix: store.keys.children(brood) };
   const { count } = await store.read(children, { countOnly: true });
@@ -36,8 +52,8 @@ export async function orphanChildren(change: QueueChange, brood: string): Promis
     draft.require({ key: children, count: 0 });
     return false;
   }
-  draft.put(store.keys.orphans + brood, "true");
-  draft.put(store.keys.orphaned, "");
+  const mayBeRetried = parent.isSuspended || parent.record.state === "failed";
+  markOrphans(change, brood, mayBeRetried ? { suspendFrom: "" } : true);
   return true;
 }
 
@@ -50,27 +66,42 @@ export async function reportToParent(
   const { id, brood, step } = children[0]!.record.parent!;
   const prefix = store.keys.children(brood, step);
   const places = children.map(({ record }) => sortable(record.parent!.index));
-  const [open, isOrphaned, ...entries] = await Promise.all([
+  const [open, orphans, ...entries] = await Promise.all([
     store.read({ prefix }, { countOnly: true }),
-    change.value(store.keys.orphans + brood),
+    change.value<Orphans>(store.keys.orphans + brood),
     ...places.map((place) => change.value<OpenChild>(prefix + place)),
   ]);
   let reported = 0;
   for (const [at, child] of children.entries()) {
+    const [entry, resultKey] = [entries[at], store.keys.results(id, step) + places[at]];
     // A child that is retried by hand has reported before.
-    if (entries[at]?.id !== child.id) continue;
-    draft.delete(prefix + places[at]);
-    if (isOrphaned) continue;
-    const result: ChildResult = { id: child.id, brood, at: store.now(), ...endOf(child) };
-    draft.put(store.keys.results(id, step) + places[at], JSON.stringify(result));
-    reported += 1;
+    if (entry?.id !== child.id) await reportRetry(change, resultKey, child);
+    else if (child.isSuspended) {
+      const suspended: OpenChild = { ...entry, isSuspended: true, brood: child.record.brood };
+      draft.put(prefix + places[at], JSON.stringify(suspended));
+    } else {
+      draft.delete(prefix + places[at]);
+      if (orphans === true) continue;
+      const result: ChildResult = { id: child.id, brood, at: store.now(), ...endOf(child) };
+      draft.put(resultKey, JSON.stringify(result));
+      reported += 1;
+    }
   }
   if (reported === 0) return;
   // Only the last children of a step conflict with each other.
   const isLast = open.count <= reported;
   draft.require({ key: { prefix }, count: isLast ? reported : { greater: reported } });
   const parent = isLast ? await change.load(id) : undefined;
-  if (parent !== undefined) endWait(change, parent, "children", step);
+  if (parent?.record.waits?.some(({ kind, name }) => kind === "children" && name === step))
+    change.promote(parent);
+}
+
+/** The parent may have acted on the failure, so that stays its outcome. */
+async function reportRetry(change: QueueChange, key: string, child: Departure): Promise<void> {
+  const { result, error } = endOf(child);
+  const before = error === undefined ? await change.value<ChildResult>(key) : undefined;
+  if (before?.id === child.id)
+    change.draft.put(key, JSON.stringify({ ...before, retried: { result } }));
 }
 
 function endOf({ record }: Departure): Pick<ChildResult, "result" | "error"> {

@@ -67,7 +67,7 @@ export class JobChanges implements CommitPart {
       for (const departure of change.departures) {
         const { dedupe, brood, parent } = departure.record;
         if (dedupe !== undefined) await releaseDeduped(change, departure);
-        if (brood !== undefined && (await orphanChildren(change, brood)))
+        if (brood !== undefined && (await orphanChildren(change, departure)))
           this.orphaning.add(change.store.name);
         if (parent === undefined) continue;
         const step = JSON.stringify([parent.queue, parent.brood, parent.step]);

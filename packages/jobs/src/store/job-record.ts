@@ -47,13 +47,45 @@ export interface JobRecord {
   /** Set if the store had no room for the result. */
   readonly isResultDropped?: true | undefined;
   /** Set while the job is delayed until one of these ends, or until `runAt`. */
-  readonly waits?: readonly JobWait[] | undefined;
+  readonly waits?: readonly StoredWait[] | undefined;
+  /** Set with `waits`, if the handler has paused the job. */
+  readonly pause?: StoredPause | undefined;
+  /** The deadline that has ended the last pause. It has passed, whatever the next worker's clock says. */
+  readonly wokenAt?: number | undefined;
+  /** Set if the last pause was ended only because its worker could not confirm it. */
+  readonly isRechecked?: true | undefined;
+  readonly earlyPause?: EarlyPause | undefined;
+  /** Sets the job apart from others that have had its id. Only ids that a caller chose need it. */
+  readonly nonce?: string | undefined;
   readonly dedupe?: Dedupe | undefined;
   readonly parent?: Parent | undefined;
-  /** Names the children that the job has added since it was added or revived. */
+  /** Names the job's children. A failed job keeps it, for a retry. */
   readonly brood?: string | undefined;
-  /** The step whose failed children have failed the job. They run again once it is revived. */
+  /** The step whose stored failure has failed the job. */
   readonly failedStep?: string | undefined;
+}
+
+export interface StoredWait extends JobWait {
+  /** Why the call is held back, as a sentence for operators. */
+  readonly why?: string | undefined;
+}
+
+export interface StoredPause {
+  /** The token of the run that has paused. */
+  readonly token: number;
+  /** The ready key that the job returns to, and its key under `unconfirmed/`. Both lack the queue's prefix. */
+  readonly from: string;
+  readonly unconfirmed: string | undefined;
+}
+
+/** The last point at which the handler continued although its job had been paused. */
+export interface EarlyPause {
+  /** The number of steps and waits that the handler had begun. */
+  readonly calls: number;
+  /** How long a later run waits for the handler at that point. */
+  readonly lingerMs: number;
+  /** Whether it has happened there before. */
+  readonly isRepeated: boolean;
 }
 
 export interface EarlierFailure {
@@ -88,6 +120,8 @@ export interface Parent {
 export interface Entry {
   readonly id: string;
   readonly bytes: number;
+  /** Set for a failed parent, whose suspended children must be removed with it. */
+  readonly brood?: string | undefined;
 }
 
 /** The value of a ready or standby key: all that a claim needs to know. */
@@ -111,6 +145,10 @@ export interface ActiveEntry extends Entry {
   readonly from: string;
   readonly startedAt: number;
   readonly isCanceled?: true;
+  /** Set if the job was canceled because its parent has failed. `restart` if that was retried since. */
+  readonly afterCancel?: "suspend" | "restart" | undefined;
+  /** Whether the job was canceled gracefully during this run. */
+  readonly isCanceling?: true;
 }
 
 /** The value of `next/GROUP`. */

@@ -1,14 +1,15 @@
 import { isEngineError } from "@d-engine/core";
-import type { OpenChild } from "./family.js";
+import { markOrphans, type OpenChild, type Orphans } from "./family.js";
 import { parse, textOf } from "./job-record.js";
+import { spanOf } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 
 /** The most children that one transaction cancels. */
 const batchMax = 200;
 
 /**
- * Cancels the children of the jobs that have ended in this queue, and their children in turn. It is
- * safe to interrupt, and to run in several places at once.
+ * Cancels or suspends the children of the jobs that have ended in this queue, and their children in
+ * turn. It is safe to interrupt, and to run in several places at once.
  */
 export async function cancelOrphans(first: QueueStore, signal?: AbortSignal): Promise<void> {
   const queues = new Set([first.name]);
@@ -39,20 +40,39 @@ function cancelSome(
   limit: number,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  return store.move(async ({ draft }, tx) => {
+  const [marker, prefix] = [store.keys.orphans + brood, store.keys.children(brood)];
+  return store.move(async (ofParent, tx) => {
+    const { draft } = ofParent;
     const changes = store.changesIn(tx);
-    const { entries, more } = await store.read({ prefix: store.keys.children(brood) }, { limit });
-    const loads = entries.map(async ({ key, value }) => {
-      const { queue, id } = parse<OpenChild>(value);
-      const change = changes.of(store.sibling(queue));
-      draft.delete(textOf(key));
-      return { change, job: await change.load(id) };
+    const orphans = await ofParent.value<Orphans>(marker);
+    if (orphans === undefined) return changes.orphaning;
+    const suspends = orphans !== true;
+    const span = { ...spanOf(prefix), start: prefix + (suspends ? orphans.suspendFrom : "") };
+    const { entries, more } = await store.read(span, { limit });
+    const loads = entries.map(async ({ key, value, modRevision }) => {
+      const child = parse<OpenChild>(value);
+      const change = changes.of(store.sibling(child.queue));
+      draft.require({ key, modRevision });
+      draft.set(
+        textOf(key),
+        suspends ? JSON.stringify({ ...child, isSuspended: true }) : undefined,
+      );
+      return { child, change, job: await change.load(child.id) };
     });
-    for (const { change, job } of await Promise.all(loads)) {
-      const isOrphan = job?.record.parent?.brood === brood && job.record.finishedAt === undefined;
-      if (isOrphan) await change.remove(job);
+    for (const { child, change, job } of await Promise.all(loads)) {
+      if (job?.record.parent !== undefined && job.record.finishedAt === undefined)
+        await change.remove(job, { suspends });
+      if (job !== undefined || suspends) continue;
+      change.draft.clear(change.store.keys.steps(child.id));
+      if (child.brood === undefined) continue;
+      markOrphans(change, child.brood, true);
+      changes.orphaning.add(child.queue);
     }
-    if (!more) draft.delete(store.keys.orphans + brood);
+    if (!more) draft.delete(marker);
+    else if (suspends) {
+      const suspendFrom = `${textOf(entries.at(-1)!.key).slice(prefix.length)}\u0000`;
+      draft.put(marker, JSON.stringify({ suspendFrom }));
+    }
     return changes.orphaning;
   }, signal);
 }

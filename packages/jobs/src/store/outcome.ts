@@ -1,15 +1,28 @@
 import type { JobError } from "../api/job-types.js";
 import { LEAN_CHARS_MAX } from "../core/reserve.js";
-import type { JobRecord } from "./job-record.js";
+import type { JobRecord, StoredWait } from "./job-record.js";
+import type { EntryWrite } from "./journal-entry.js";
 
 /** A wait that a handler has reached, and that has not ended. */
-export interface OpenWait {
-  readonly kind: "sleep" | "signal" | "children";
-  readonly name: string;
+export interface OpenWait extends StoredWait {
   /** When the handler first reached the wait. */
-  readonly since?: number;
+  readonly since: number | undefined;
   /** The deadline, or `NEVER`. */
   readonly until: number;
+}
+
+/** The end of a run whose handler is abandoned. Without waits, the job is handed back. */
+export interface Pause {
+  readonly waits: readonly OpenWait[];
+  /** The last entries of the run's journal. */
+  readonly entries: readonly EntryWrite[];
+  /** The number of messages that the run has seen, and whether it has seen a graceful cancellation. */
+  readonly messages: number;
+  readonly knowsCancellation: boolean;
+  /** For how long the handler may turn out to have been busy with other work. */
+  readonly doubtMs: number;
+  /** Whether `job.signal` must not abort. */
+  readonly keepsSignal: boolean;
 }
 
 /** How an attempt has ended. */
@@ -21,7 +34,7 @@ export type Outcome =
       readonly isPermanent: boolean;
       /** Replaces the job's backoff. */
       readonly delayMs?: number | undefined;
-      /** The step whose child has caused the failure. */
+      /** The step whose stored failure is the cause. */
       readonly step?: string | undefined;
     }
   | { readonly kind: "crashed"; readonly error: JobError }
@@ -29,7 +42,9 @@ export type Outcome =
   | { readonly kind: "released"; readonly permit?: string | undefined }
   /** The handler has thrown `RetryLater`. */
   | { readonly kind: "postponed"; readonly runAt: number; readonly pausesQueue: boolean }
-  | { readonly kind: "parked"; readonly waits: readonly OpenWait[] };
+  /** The error of a graceful cancellation has left the handler. */
+  | { readonly kind: "canceled" }
+  | { readonly kind: "parked"; readonly pause: Pause };
 
 export function usesAttempt(outcome: Outcome): boolean {
   return outcome.kind === "completed" || outcome.kind === "failed" || outcome.kind === "crashed";

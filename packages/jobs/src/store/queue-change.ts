@@ -1,11 +1,11 @@
-import { spread } from "@d-engine/coordination/internal";
-import { assertNever, backoffMs, invariant } from "@d-engine/core";
+import { assertNever, invariant } from "@d-engine/core";
 import type { JobError } from "../api/job-types.js";
 import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
 import { checkRecord } from "./check-record.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
 import { withFailure } from "./failure-log.js";
+import { markOrphans } from "./family.js";
 import { GroupChange } from "./group-change.js";
 import {
   type ActiveEntry,
@@ -23,17 +23,18 @@ import {
   textOf,
   type WaitingEntry,
 } from "./job-record.js";
-import { isFinalFailure, leanOutcome, type Outcome, usesAttempt } from "./outcome.js";
+import { isFinalFailure, leanOutcome, type Outcome, type Pause, usesAttempt } from "./outcome.js";
 import { parseConfig } from "./queue-config.js";
 import { indexFor } from "./queue-keys.js";
+import { retryDelayMs } from "./retry-delay.js";
 
 /** A job that has finished or was removed unfinished, and whose end concerns other jobs. */
 export interface Departure {
   readonly id: string;
   readonly record: JobRecord;
+  /** Whether it is a child that keeps its journal for a retry of its parent. */
+  readonly isSuspended?: true;
 }
-
-const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
 
 /**
  * All that one transaction does to a queue; every change of a job's state is here. Its reads are
@@ -139,9 +140,36 @@ export class QueueChange {
     return id;
   }
 
-  /** Makes a delayed job wait for a worker. */
-  promote(job: StoredJob): void {
-    this.reschedule(job, changed(job.record, { runAt: undefined, waits: undefined }));
+  /** Makes a delayed job wait for a worker. A paused job gets its old place back. */
+  promote(job: StoredJob, fields?: Partial<JobRecord>): void {
+    const { keys } = this.store;
+    const { key, waits, pause, priority } = job.record;
+    const ready = { ...fields, runAt: undefined, waits: undefined, pause: undefined };
+    if (waits === undefined) return this.reschedule(job, changed(job.record, ready));
+    this.draft.delete(keys.prefix + key);
+    this.#endPause(job.record);
+    // 0.4.0 did not store the place.
+    const from = pause
+      ? keys.prefix + pause.from
+      : keys.readyAt(priority) + sortable(0) + this.order();
+    this.#enqueue(job.id, changed(job.record, ready), from);
+  }
+
+  #pause({ id, claim }: ClaimedJob, record: JobRecord, { waits: open, doubtMs }: Pause): void {
+    const { keys } = this.store;
+    const waits = open.map(({ kind, name, why }) => ({ kind, name, why }));
+    const runAt = Math.min(...open.map(({ until }) => until));
+    const certainAt = this.store.now() + doubtMs;
+    const key = keys.unconfirmed(claim.entry.worker) + sortable(certainAt) + id;
+    if (certainAt < runAt) this.draft.put(key, "");
+    const unconfirmed = certainAt < runAt ? keys.relative(key) : undefined;
+    const pause = { token: claim.token, from: claim.entry.from, unconfirmed };
+    const paused = changed(record, { waits, pause, wokenAt: undefined, isRechecked: undefined });
+    this.#delay(id, paused, runAt);
+  }
+
+  #endPause({ pause }: JobRecord): void {
+    if (pause?.unconfirmed) this.draft.delete(this.store.keys.prefix + pause.unconfirmed);
   }
 
   /** Gives a job that is neither active nor waiting a new record, and the place that its `runAt` calls for. */
@@ -192,11 +220,16 @@ export class QueueChange {
   end(job: ClaimedJob, whole: Outcome): void {
     const { id, claim } = job;
     const { keys } = this.store;
+    const { isCanceled, afterCancel } = claim.entry;
+    if (afterCancel === "restart")
+      return this.#enqueue(id, this.#unclaim(job, 0), keys.prefix + claim.entry.from);
     const outcome = this.#isLean ? leanOutcome(whole) : whole;
     const isFinal = isFinalFailure(outcome, job.record);
     const record = this.#unclaim(job, usesAttempt(outcome) ? 1 : 0);
-    if (claim.entry.isCanceled) return this.#erase(id, record);
+    if (isCanceled) return this.#erase(id, record, afterCancel === "suspend");
     switch (outcome.kind) {
+      case "canceled":
+        return this.#erase(id, record);
       case "completed": {
         const { result, isDropped: isResultDropped } = outcome;
         return this.#finish(id, changed(record, { result, isResultDropped }), "completed");
@@ -207,23 +240,22 @@ export class QueueChange {
       case "crashed": {
         const crashes = (record.crashes ?? 0) + 1;
         const crashed = this.#failed(record, outcome.error, { crashes });
-        if (isFinal) return this.#finish(id, crashed, "failed");
+        if (isFinal) return this.#finish(id, changed(crashed, { failedStep: undefined }), "failed");
         return this.#enqueue(id, crashed, keys.prefix + claim.entry.from);
       }
       case "failed": {
         const failedStep = isFinal ? outcome.step : record.failedStep;
         const failed = this.#failed(record, outcome.error, { failedStep });
         if (isFinal) return this.#finish(id, failed, "failed");
-        const delayMs = outcome.delayMs ?? retryDelayMs(record, claim);
+        // Jobs that were claimed together share a token, so their keys set them apart.
+        const delayMs =
+          outcome.delayMs ?? retryDelayMs(record.backoff, record.attempts, claim.entry.from);
         return this.#delay(id, failed, this.store.now() + Math.ceil(delayMs));
       }
       case "postponed":
         return this.#delay(id, record, outcome.runAt);
-      case "parked": {
-        const waits = outcome.waits.map(({ kind, name }) => ({ kind, name }));
-        const runAt = Math.min(...outcome.waits.map(({ until }) => until));
-        return this.#delay(id, changed(record, { waits }), runAt);
-      }
+      case "parked":
+        return this.#pause(job, record, outcome.pause);
       default:
         assertNever(outcome);
     }
@@ -261,29 +293,35 @@ export class QueueChange {
     if (this.known.config.concurrency !== null) this.draft.put(this.store.keys.wake, "");
   }
 
+  /** Changes the entry of an active job, and makes its worker read it. */
+  markActive({ id, record, claim }: ClaimedJob, marks: Partial<ActiveEntry>): void {
+    const entry = { ...claim.entry, ...marks };
+    this.#jobs?.set(id, { id, record, claim: { entry, token: claim.token } });
+    this.draft.put(this.store.keys.active(id), JSON.stringify(entry));
+    this.draft.put(this.store.keys.cancel, "");
+  }
+
   /** Removes a job. If a worker runs it, it is only marked, and keeps its slot until its attempt ends. */
-  async remove({ id, record, claim }: StoredJob): Promise<void> {
+  async remove({ id, record, claim }: StoredJob, { suspends = false } = {}): Promise<void> {
     const { keys } = this.store;
     if (this.added.delete(id)) return this.#erase(id, record);
     if (claim !== undefined) {
       // A worker that has left never returns, and there may be no other to recover its jobs.
       const [worker] = await this.store.values([keys.workers + claim.entry.worker]);
       if (worker === undefined) {
-        this.#erase(id, this.#unclaim({ id, record, claim }, 0));
+        this.#erase(id, this.#unclaim({ id, record, claim }, 0), suspends);
         return this.wakeIfLimited();
       }
-      const entry = { ...claim.entry, isCanceled: true } as const;
-      this.#jobs?.set(id, { id, record, claim: { entry, token: claim.token } });
-      this.draft.put(keys.active(id), JSON.stringify(entry));
-      this.draft.put(keys.cancel, "");
-      return;
+      const afterCancel = suspends ? "suspend" : undefined;
+      return this.markActive({ id, record, claim }, { isCanceled: true, afterCancel });
     }
     const { key, isNext } = await this.#locate(id, record);
     if (isNext) this.group(record.group!).freeSlot(this.draft, id, { isNext });
     else if (isHeldBack(record)) this.group(record.group!).withdraw(key);
     this.#requireEntry(key);
     this.draft.delete(key);
-    this.#erase(id, record);
+    this.#endPause(record);
+    this.#erase(id, record, suspends);
   }
 
   /** Finds the index key of a job that is not active. Admitting a job of a group leaves its record as it was. */
@@ -385,7 +423,7 @@ export class QueueChange {
       finishedAt,
       hasSlot: undefined,
       trace: undefined,
-      brood: undefined,
+      brood: state === "failed" ? record.brood : undefined,
     });
     this.#leaveGroup(id, record);
     if (record.version === EXTENDED) this.#depart(id, changed(record, { state }));
@@ -401,23 +439,26 @@ export class QueueChange {
     if (uniqueForMs) this.draft.put(this.store.keys.unique(id), "", uniqueForMs);
   }
 
-  #erase(id: string, record: JobRecord): void {
-    if (record.finishedAt === undefined) this.#depart(id, record);
-    this.#deleteKeys(id, record);
+  #erase(id: string, record: JobRecord, isSuspended = false): void {
+    if (isSuspended) this.departures.push({ id, record, isSuspended });
+    else if (record.finishedAt === undefined) this.#depart(id, record);
+    this.#deleteKeys(id, record, isSuspended);
   }
 
-  #deleteKeys(id: string, record: JobRecord): void {
+  #deleteKeys(id: string, record: JobRecord, keepsJournal = false): void {
     const { keys } = this.store;
     this.#leaveGroup(id, record);
     this.#jobs?.set(id, undefined);
     this.draft.delete(keys.job(id));
     this.draft.delete(keys.data(id));
-    this.deleteSteps(id, record);
+    if (keepsJournal) this.draft.delete(keys.progress(id));
+    else this.deleteSteps(id, record);
   }
 
   /** Deletes the keys that only an `EXTENDED` job has. */
-  deleteSteps(id: string, { version }: JobRecord): void {
+  deleteSteps(id: string, { version, state, brood }: JobRecord): void {
     if (version !== EXTENDED) return;
+    if (state === "failed" && brood !== undefined) markOrphans(this, brood, true);
     this.draft.delete(this.store.keys.progress(id));
     this.draft.clear(this.store.keys.steps(id));
   }
@@ -428,7 +469,8 @@ export class QueueChange {
 
   #index(id: string, record: JobRecord, index: string, time: number): void {
     const key = indexFor(index, record.version) + sortable(time) + this.order();
-    const entry: Entry = { id, bytes: record.bytes + (record.result?.length ?? 0) };
+    const brood = record.state === "failed" ? record.brood : undefined;
+    const entry: Entry = { id, bytes: record.bytes + (record.result?.length ?? 0), brood };
     this.draft.put(key, JSON.stringify(entry));
     this.#write(id, record, key);
   }
@@ -452,13 +494,4 @@ function entryOf(id: string, record: JobRecord, since: number): WaitingEntry {
   const group = record.hasSlot ? undefined : record.group;
   const version = record.version === EXTENDED ? EXTENDED : undefined;
   return { id, bytes, priority, since, group, isSuspect: isSuspect(record), version };
-}
-
-function retryDelayMs({ backoff, attempts }: JobRecord, claim: ClaimedJob["claim"]): number {
-  if (backoff?.fixedMs !== undefined) return backoff.fixedMs;
-  const firstMs = backoff?.firstMs ?? defaultBackoff.firstMs;
-  const maxMs = backoff?.maxMs ?? Math.max(firstMs, defaultBackoff.maxMs);
-  // Jobs that were claimed together share a token, so their keys set them apart.
-  const seed = [...claim.entry.from].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e6, 0);
-  return backoffMs({ firstMs, maxMs }, Math.min(attempts - 1, 64), spread(seed));
 }

@@ -14,10 +14,11 @@
  *   unique/ID                  an id that is still refused, with a TTL
  *   dedupe/KEY                 the unfinished jobs with a `dedupe` key
  *   progress/ID                the last report of a job
- *   step/ID/own/KIND/NAME      a `StoredStep`
+ *   step/ID/…                  the job's journal; see journal-entry.ts
  *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
  *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
  *   orphans/BROOD              children that are to be canceled
+ *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  ten minutes of figures; see history/stored-history.ts
  *   use-reserve                never written; see `usingReserve`
  *   live/config                the settings
@@ -133,6 +134,25 @@ export class QueueKeys {
   /** With `name` as `KIND/NAME`, the key of a step. Without it, the prefix of all. */
   step(id: string, name = ""): string {
     return `${this.steps(id)}own/${name}`;
+  }
+
+  /** The key of the journal entry `KIND/NAME`. */
+  entry(id: string, name: string): string {
+    return `${this.steps(id)}log/${name}`;
+  }
+
+  /** The key of a message, or the prefix of all messages of a job. */
+  message(id: string, index?: number): string {
+    return `${this.steps(id)}mail/${index === undefined ? "" : sortable(index)}`;
+  }
+
+  cancellation(id: string): string {
+    return `${this.steps(id)}cancel`;
+  }
+
+  /** The prefix of the unconfirmed pauses of a worker, or of all workers. */
+  unconfirmed(worker?: string): string {
+    return `${this.prefix}unconfirmed/${worker === undefined ? "" : `${encodeURIComponent(worker)}/`}`;
   }
 
   /** The prefix of the results of a job's children, or of those of one step. */

@@ -122,7 +122,7 @@ export function infoOf(
     error: record.error,
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
-    ...(waits && { waitingFor: waits }),
+    ...(waits && { waitingFor: waits.map(({ kind, name }) => ({ kind, name })) }),
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
   };
 }

@@ -1,26 +1,87 @@
 import type { KeyRecord } from "@d-engine/client";
-import { numberAt } from "../../core/sortable.js";
-import type { ChildResult, OpenChild } from "../../store/family.js";
-import { EXTENDED, parse, type StoredJob, textOf } from "../../store/job-record.js";
-import type { QueueStore } from "../../store/queue-store.js";
-import type { StoredStep } from "../../store/waits.js";
-import type { Children, LoadedStep, LoadedSteps } from "./attempt-port.js";
+import { numberAt } from "../core/sortable.js";
+import type { QueueReader } from "./draft.js";
+import type { ChildResult, OpenChild } from "./family.js";
+import { EXTENDED, parse, type StoredJob, textOf } from "./job-record.js";
+import type { JournalEntry, StoredStep } from "./journal-entry.js";
+import { type Span, spanOf } from "./queue-keys.js";
 
-/** Reads what earlier runs of a job have stored. */
-export async function readSteps(store: QueueStore, job: StoredJob): Promise<LoadedSteps> {
-  const steps = new Map<string, LoadedStep>();
-  if (job.record.version !== EXTENDED) return { steps, children: new Map() };
+/** A `StoredStep`, with the revision and the size of its key's value. */
+export interface LoadedStep extends StoredStep {
+  readonly revision: number;
+  readonly bytes: number;
+}
+
+export interface EndedChild extends ChildResult {
+  readonly revision: number;
+  /** Whether the child had failed its parent under 0.4.0, which leaves no entry to say so. */
+  readonly isRetried: boolean;
+}
+
+/** The children of one step, by their index. */
+export interface Children {
+  readonly open: Map<number, OpenChild>;
+  readonly ended: Map<number, EndedChild>;
+}
+
+export interface LoadedJournal {
+  /** Both by `KIND/NAME`. */
+  readonly steps: Map<string, LoadedStep>;
+  readonly entries: Map<string, JournalEntry>;
+  /** By the name of the step. */
+  children: Map<string, Children>;
+  readonly messages: LoadedStep[];
+  cancellation: LoadedStep | undefined;
+}
+
+/** Reads what earlier runs of a job have stored, and what has been sent to it. */
+export async function readJournal(store: QueueReader, job: StoredJob): Promise<LoadedJournal> {
+  const journal: LoadedJournal = {
+    steps: new Map(),
+    entries: new Map(),
+    children: new Map(),
+    messages: [],
+    cancellation: undefined,
+  };
+  if (job.record.version !== EXTENDED) return journal;
+  const span = { start: store.keys.steps(job.id), end: spanOf(store.keys.step(job.id)).end };
   let hasChildren = false;
-  await forEach(store, store.keys.step(job.id), (key, { value, modRevision: revision }) => {
-    steps.set(key, { ...parse<StoredStep>(value), revision, bytes: value.length });
-    hasChildren ||= key.startsWith("children/");
+  await forEach(store, span, (path, record) => {
+    const key = path.slice(path.indexOf("/") + 1);
+    if (path === "cancel") journal.cancellation = loadedStep(record);
+    else if (path.startsWith("log/")) journal.entries.set(key, parse(record.value));
+    else if (path.startsWith("mail/")) journal.messages.push(loadedStep(record));
+    else {
+      const step = loadedStep(record);
+      journal.steps.set(key, step);
+      if ("order" in step) journal.entries.set(key, step as JournalEntry);
+      hasChildren ||= key.startsWith("children/");
+    }
   });
-  return { steps, children: hasChildren ? await readChildren(store, job) : new Map() };
+  if (hasChildren) journal.children = await readChildren(store, job);
+  return journal;
+}
+
+export function loadedStep({ value, modRevision: revision }: KeyRecord): LoadedStep {
+  return Object.assign(parse<StoredStep>(value), { revision, bytes: value.length });
+}
+
+/** Reads the messages of a job, starting with the index `from`. */
+export async function readMessages(
+  store: QueueReader,
+  id: string,
+  from: number,
+): Promise<LoadedStep[]> {
+  const { keys } = store;
+  const messages: LoadedStep[] = [];
+  const span = { start: keys.message(id, from), end: spanOf(keys.message(id)).end };
+  await forEach(store, span, (_, record) => messages.push(loadedStep(record)));
+  return messages;
 }
 
 /** Reads the children of all steps of a job, or of one. */
 export async function readChildren(
-  store: QueueStore,
+  store: QueueReader,
   { id, record: { brood, failedStep } }: StoredJob,
   only?: string,
 ): Promise<Map<string, Children>> {
@@ -33,16 +94,17 @@ export async function readChildren(
   };
   // A child moves from the first range to the second, so this order misses none.
   if (brood !== undefined) {
-    await forEach(store, keys.children(brood, only), (key, { value }) => {
+    await forEach(store, spanOf(keys.children(brood, only)), (key, { value }) => {
       const { children, index } = placeOf(key);
       children.open.set(index, parse<OpenChild>(value));
     });
   }
-  await forEach(store, keys.results(id, only), (key, { value }) => {
+  await forEach(store, spanOf(keys.results(id, only)), (key, { value, modRevision: revision }) => {
     const { step, children, index } = placeOf(key);
     const result = parse<ChildResult>(value);
-    const runsAgain = step === failedStep && result.error !== undefined && result.brood !== brood;
-    if (!runsAgain) children.ended.set(index, result);
+    const isRetried = step === failedStep && result.brood !== brood;
+    children.open.delete(index);
+    children.ended.set(index, Object.assign(result, { revision, isRetried }));
   });
   return all;
 }
@@ -53,12 +115,12 @@ function stepIn(key: string): string {
   return key.slice(end - numberAt(key, 0), end);
 }
 
-/** Visits the keys with a prefix, which it strips. */
+/** Visits the keys of a span, without the prefix `span.start`. */
 async function forEach(
-  store: QueueStore,
-  prefix: string,
+  store: QueueReader,
+  span: Span,
   visit: (key: string, record: KeyRecord) => void,
 ): Promise<void> {
-  for await (const { entries } of store.client.pages({ prefix }, { consistency: "linearizable" }))
-    for (const record of entries) visit(textOf(record.key).slice(prefix.length), record);
+  for await (const { entries } of store.client.pages(span, { consistency: "linearizable" }))
+    for (const record of entries) visit(textOf(record.key).slice(span.start.length), record);
 }

@@ -5,10 +5,12 @@ import type { JobState } from "../api/job-types.js";
 import { HISTORY } from "../history/stored-history.js";
 import type { Bulk, Repair } from "./bulk.js";
 import { reviveDeduped } from "./dedupe.js";
+import { refuseOlderWorkers } from "./older-workers.js";
 import { cancelOrphans } from "./orphans.js";
 import type { QueueChange } from "./queue-change.js";
 import { type ConfigChange, changedConfig, parseConfig, type QueueConfig } from "./queue-config.js";
 import type { QueueStore } from "./queue-store.js";
+import { planRewind } from "./rewind.js";
 
 /** Removing jobs moves others, such as their parents, so `deleteQueue` goes through the states again. */
 const deletePassesMax = 10;
@@ -22,12 +24,24 @@ export const cancelJob: Repair = (change, job) => {
   return job.record.finishedAt === undefined && removeJob(change, job);
 };
 
-export const retryJob: Repair = async (change, job) => {
-  if (job.record.state !== "failed") return false;
-  if (job.record.dedupe !== undefined) return await reviveDeduped(change, job);
-  change.revive(job);
-  return true;
-};
+/** Without `skipsRefused`, it throws if the job can only be retried from a step. */
+export function retryJob(how: { fromStep?: string | undefined; skipsRefused?: true }): Repair {
+  return async (change, job) => {
+    const { state, dedupe, brood } = job.record;
+    if (state !== "failed") return false;
+    // An older worker would wait for suspended children forever.
+    if ((how.fromStep ?? brood) !== undefined) await refuseOlderWorkers(change.store, job, "retry");
+    const rewind = await planRewind(change, job, how.fromStep);
+    if (rewind instanceof Error) {
+      if (how.skipsRefused) return false;
+      throw rewind;
+    }
+    if (dedupe === undefined) change.revive(job);
+    else if (!(await reviveDeduped(change, job))) return false;
+    rewind();
+    return true;
+  };
+}
 
 /** Applies `repair` to one job, in `tx` or in a transaction of its own. */
 export async function changeJob(
@@ -76,6 +90,7 @@ export async function deleteQueue(bulk: Bulk): Promise<void> {
       draft.delete(key);
     draft.clear(keys.unique(""));
     draft.clear(keys.permits);
+    draft.clear(keys.unconfirmed());
     draft.clear(keys.prefix + HISTORY);
   });
 }
@@ -86,4 +101,12 @@ export async function configure(change: QueueChange, settings: ConfigChange): Pr
   const after = JSON.stringify(changedConfig(before, settings));
   // Programs configure their queues at every start, and each write interrupts the workers.
   if (after !== JSON.stringify(before)) change.draft.put(key, after);
+}
+
+/** Keeps all jobs of the queue from starting before `pausedUntil`. */
+export async function pauseUntil(change: QueueChange, pausedUntil: number): Promise<void> {
+  const key = change.store.keys.config;
+  const config = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
+  if (pausedUntil > (config.pausedUntil ?? 0))
+    change.draft.put(key, JSON.stringify({ ...config, pausedUntil }));
 }

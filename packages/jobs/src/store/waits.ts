@@ -1,71 +1,76 @@
 import { EngineError } from "@d-engine/core";
-import { type ClaimedJob, EXTENDED, NEVER, type StoredJob } from "./job-record.js";
-import type { OpenWait } from "./outcome.js";
+import { type ClaimedJob, EXTENDED, NEVER, parse, type StoredJob } from "./job-record.js";
+import { finishedStep, type JournalEntry, STEPS_MAX, type StoredStep } from "./journal-entry.js";
+import { refuseOlderWorkers } from "./older-workers.js";
+import type { OpenWait, Pause } from "./outcome.js";
 import type { QueueChange } from "./queue-change.js";
 
-/** The most steps of a job, and the most signals that it can be sent. */
-export const STEPS_MAX = 1_000;
-
-/** The JSON of a step's or a child's result, or of a signal. With its envelope it fits in a default value. */
-export const RESULT_BYTES_MAX = 1_000_000;
-
-/** The value of a step's key. */
-export interface StoredStep {
-  /** When a step or signal got its result, or a wait for a signal timed out. */
-  readonly at?: number;
-  readonly result?: unknown;
-  /** The deadline of a wait that the handler has reached. */
-  readonly until?: number;
-  /** A time at which a signal had not come. It counts as later, whatever the clock of its sender says. */
-  readonly openAt?: number;
-  /** When the handler reached the step. Only operators read it. */
-  readonly since?: number | undefined;
-  /** The number of children, and their queue. */
-  readonly count?: number;
-  readonly queue?: string;
-}
-
-/** Returns a `StoredStep` as JSON. `result` is JSON already. */
-export function finishedStep(
-  since: number | undefined,
-  at: number,
-  result: string | undefined,
-): string {
-  const times = since === undefined ? `"at":${at}` : `"since":${since},"at":${at}`;
-  return result === undefined ? `{${times}}` : `{${times},"result":${result}}`;
-}
-
-/** Makes a job ready if it is delayed by this wait. */
-export function endWait(change: QueueChange, job: StoredJob, kind: string, name: string): void {
-  if (job.record.waits?.some((wait) => wait.kind === kind && wait.name === name))
-    change.promote(job);
-}
-
 /**
- * Ends an attempt that has reached `waits`. The job is delayed, unless one of them has ended since the
- * handler looked: whatever ends a wait later also sees the delayed job (rule: wait-meets-signal).
+ * Ends a run that has paused. The job is delayed, unless something has come for it since the run last
+ * checked: whatever comes later also sees the delayed job (rule: wait-meets-signal).
  */
-export async function park(
+export async function park(change: QueueChange, job: ClaimedJob, pause: Pause): Promise<void> {
+  const { keys } = change.store;
+  const { id, claim } = job;
+  const { waits } = pause;
+  const record = await change.extend(job);
+  for (const [key, value] of pause.entries) change.draft.set(keys.entry(id, key), value);
+  const news = await Promise.all([
+    storeDeadlines(change, id, waits),
+    waits.some(({ kind }) => kind === "message") && change.value(keys.message(id, pause.messages)),
+    // A cancellation from before the claim was in the journal.
+    claim.entry.isCanceling && !pause.knowsCancellation,
+    ...waits
+      .filter(({ kind, until }) => kind === "children" && until === NEVER)
+      .map(({ name }) => haveEnded(change, keys.children(record.brood!, name))),
+  ]);
+  const isOver = waits.length === 0 || news.some(Boolean);
+  change.end({ id, claim, record }, isOver ? { kind: "released" } : { kind: "parked", pause });
+}
+
+/** Stores the new sleeps and waits for signals. Returns whether one of the signals has come. */
+async function storeDeadlines(
   change: QueueChange,
-  { id, claim, ...job }: ClaimedJob,
-  waits: readonly OpenWait[],
-): Promise<void> {
+  id: string,
+  all: readonly OpenWait[],
+): Promise<boolean> {
   const { store, draft } = change;
-  const record = await change.extend({ id, claim, ...job });
-  const ended = waits.map(async ({ kind, name, since, until }) => {
-    if (kind === "children") {
-      const open = { prefix: store.keys.children(record.brood!, name) };
-      const { count } = await store.read(open, { countOnly: true });
-      if (count > 0) draft.require({ key: open, count: { greater: 0 } });
-      return count === 0;
-    }
-    const key = store.keys.step(id, `${kind}/${name}`);
-    const stored = await change.value<StoredStep>(key);
-    if (stored === undefined) draft.put(key, JSON.stringify({ since, until }));
-    return stored?.at !== undefined;
-  });
-  const isOver = (await Promise.all(ended)).includes(true);
-  change.end({ id, claim, record }, isOver ? { kind: "released" } : { kind: "parked", waits });
+  const waits = all.filter(({ kind }) => kind === "sleep" || kind === "signal");
+  if (waits.length === 0) return false;
+  const keys = waits.map(({ kind, name }) => store.keys.step(id, `${kind}/${name}`));
+  const signals = { prefix: store.keys.step(id, "signal/") };
+  if (waits.some(({ kind }) => kind === "signal"))
+    draft.require({ key: signals, modRevision: { less: change.known.revision + 1 } });
+  const values = await store.values(keys);
+  for (const [at, { since, until }] of waits.entries())
+    if (values[at] === undefined) draft.put(keys[at]!, JSON.stringify({ since, until }));
+  return values.some((value) => value !== undefined && parse<StoredStep>(value).at !== undefined);
+}
+
+async function haveEnded({ store, draft }: QueueChange, prefix: string): Promise<boolean> {
+  const { count } = await store.read({ prefix }, { countOnly: true });
+  if (count > 0) draft.require({ key: { prefix }, count: { greater: 0 } });
+  return count === 0;
+}
+
+/** Whether a job's handler may still get what is sent to it. */
+export function isReachable(job: StoredJob | undefined): job is StoredJob {
+  return job !== undefined && job.record.finishedAt === undefined && !job.claim?.entry.isCanceled;
+}
+
+/** Makes a job notice the signal or message that the change stores. */
+export async function notifyJob(change: QueueChange, job: StoredJob): Promise<void> {
+  const { id, record, claim } = job;
+  change.mayEvict = true;
+  if (record.version !== EXTENDED) {
+    await change.extend(job);
+    // The worker would otherwise end the attempt with the record that it has claimed.
+    if (claim !== undefined)
+      change.draft.put(change.store.keys.active(id), JSON.stringify(claim.entry));
+  } else if (record.waits?.some(({ kind }) => kind === "signal" || kind === "message")) {
+    // The name does not matter, since a deploy may have changed what the handler waits for.
+    change.promote(job);
+  }
 }
 
 /** Stores a signal for an unfinished job. Returns false if the job can no longer get it. */
@@ -77,24 +82,17 @@ export async function sendSignal(
   const { store, draft } = change;
   const key = store.keys.step(id, `signal/${name}`);
   const [job, stored] = await Promise.all([change.load(id), change.value<StoredStep>(key)]);
-  if (job === undefined || job.record.finishedAt !== undefined) return false;
-  const { record, claim } = job;
-  if (claim?.entry.isCanceled || stored?.at !== undefined) return false;
+  if (!isReachable(job) || stored?.at !== undefined) return false;
+  const { claim } = job;
   if ((stored?.until ?? NEVER) < store.now()) return false;
   if (claim !== undefined && claim.entry.knows === undefined) {
     const message = `send: a worker of 0.3.0 is running job ${JSON.stringify(id)}, and cannot wait for signals; upgrade it`;
     throw new EngineError("VERSION_MISMATCH", message);
   }
   if (stored === undefined) await checkSignalCount(change, id);
-  change.mayEvict = true;
   const at = Math.max(store.now(), (stored?.openAt ?? 0) + 1);
-  draft.put(key, finishedStep(stored?.since, at, json));
-  if (record.version === EXTENDED) endWait(change, job, "signal", name);
-  else {
-    await change.extend(job);
-    // The worker would otherwise end the attempt with the record that it has claimed.
-    if (claim !== undefined) draft.put(store.keys.active(id), JSON.stringify(claim.entry));
-  }
+  draft.put(key, finishedStep({ since: stored?.since, at }, json));
+  await notifyJob(change, job);
   return true;
 }
 
@@ -108,16 +106,42 @@ async function checkSignalCount({ store }: QueueChange, id: string): Promise<voi
   throw new EngineError("INVALID_REQUEST", message);
 }
 
-/** Starts a delayed job now, and cuts its sleeps short. Returns false if it waits for anything else. */
+/** Asks the handler to undo its work. A job that has done none is removed. */
+export async function cancelGracefully(change: QueueChange, job: StoredJob): Promise<boolean> {
+  const { store, draft } = change;
+  const { id, record, claim } = job;
+  if (!isReachable(job)) return false;
+  await refuseOlderWorkers(store, job, "cancel");
+  const key = store.keys.cancellation(id);
+  if ((await change.value(key)) !== undefined) return true;
+  const journal = await store.read({ prefix: store.keys.steps(id) }, { countOnly: true });
+  if (claim === undefined && (record.startedAt === undefined || journal.count === 0)) {
+    await change.remove(job);
+    return true;
+  }
+  draft.put(key, JSON.stringify({ at: store.now() }));
+  if (claim !== undefined)
+    change.markActive({ id, record: await change.extend(job), claim }, { isCanceling: true });
+  else if (record.state === "delayed" && record.waits?.[0]?.kind !== "job") change.promote(job);
+  return true;
+}
+
+/** Starts a delayed job now, and ends its sleeps and backoffs. Returns false if it has only other waits. */
 export async function runNow(change: QueueChange, job: StoredJob): Promise<boolean> {
   const { store, draft } = change;
   const { state, waits } = job.record;
-  const sleeps = waits?.filter(({ kind }) => kind === "sleep");
-  if (state !== "delayed" || sleeps?.length === 0) return false;
-  for (const { name } of sleeps ?? []) {
-    const key = store.keys.step(job.id, `sleep/${name}`);
-    const stored = await change.value<StoredStep>(key);
-    draft.put(key, finishedStep(stored?.since, store.now(), undefined));
+  const timed = waits?.filter(({ kind }) => kind === "sleep" || kind === "backoff");
+  if (state !== "delayed" || timed?.length === 0) return false;
+  for (const { kind, name } of timed ?? []) {
+    if (kind === "sleep") {
+      const key = store.keys.step(job.id, `sleep/${name}`);
+      const stored = await change.value<StoredStep>(key);
+      draft.put(key, finishedStep({ since: stored?.since, at: store.now() }, undefined));
+    } else {
+      const key = store.keys.entry(job.id, `step/${name}`);
+      const entry = await change.value<JournalEntry>(key);
+      if (entry !== undefined) draft.put(key, JSON.stringify({ ...entry, until: undefined }));
+    }
   }
   change.promote(job);
   return true;

@@ -46,7 +46,7 @@ export class Batches<Data> implements Handlers<Data> {
 
   run(attempt: AttemptPort<Data>): Promise<unknown> {
     return runHandler(attempt, (whole) => {
-      const { step, sleep, waitFor, child, children, ...job } = whole;
+      const { step, sleep, sleepUntil, waitFor, receive, child, children, ...job } = whole;
       return new Promise((resolve, reject) => {
         if (this.#next.push({ attempt, job, resolve, reject }) >= this.#size) this.#start();
         else this.#timer ??= this.#clock.setTimer(this.#waitMs, () => this.#start());
@@ -72,7 +72,9 @@ export class Batches<Data> implements Handlers<Data> {
   async #runBatch(batch: readonly Member<Data>[]): Promise<void> {
     this.#running.add(batch);
     try {
-      const results = await this.#handler(batch.map(({ job }) => job));
+      const results = await batch
+        .at(-1)!
+        .attempt.inContext(() => this.#handler(batch.map(({ job }) => job)));
       if (results !== undefined && !(Array.isArray(results) && results.length === batch.length)) {
         const what = Array.isArray(results)
           ? `${results.length} results`

@@ -8,9 +8,10 @@ import type { JobChanges } from "../store/job-changes.js";
 import type { ClaimedJob } from "../store/job-record.js";
 import { leanOutcome } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
-import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { pauseUntil } from "../store/repairs.js";
 import { park } from "../store/waits.js";
+import { withinHookLimit } from "./hook-limit.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.js";
 import type { RunningJob } from "./running-job.js";
 import type { Write } from "./steps/attempt-port.js";
@@ -150,7 +151,13 @@ async function record<Data>(
   if (loaded?.claim?.token !== claim.job.claim.token) return "lost";
   if (!loaded.claim.entry.isCanceled && writes.length > 0) {
     progress.isInWrites = true;
-    for (const write of writes) await write(tx);
+    const hook = outcome.kind === "completed" ? "onComplete" : "onFailed";
+    for (const write of writes)
+      await withinHookLimit(
+        change.store,
+        hook,
+        running.inContext(() => write(tx)),
+      );
     await changes.settled();
     progress.isInWrites = false;
     change.mayEvict = true;
@@ -164,7 +171,7 @@ async function record<Data>(
   progress.hasCommitted = true;
   if (job?.claim === undefined) return "canceled";
   if (detail === "writes") change.completeAndRemove(job, outcome);
-  else if (outcome.kind === "parked") await park(change, job, outcome.waits);
+  else if (outcome.kind === "parked") await park(change, job, outcome.pause);
   else change.end(job, outcome);
   if (outcome.kind === "postponed" && outcome.pausesQueue) await pauseUntil(change, outcome.runAt);
   change.wakeIfLimited();
@@ -178,13 +185,6 @@ async function saveProgress(change: QueueChange, id: string, json: string): Prom
   if (job === undefined || JSON.stringify(stored) === json) return;
   await change.extend(job);
   change.draft.put(key, json);
-}
-
-async function pauseUntil(change: QueueChange, pausedUntil: number): Promise<void> {
-  const key = change.store.keys.config;
-  const config = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
-  if (pausedUntil > (config.pausedUntil ?? 0))
-    change.draft.put(key, JSON.stringify({ ...config, pausedUntil }));
 }
 
 /** An invalid outcome, such as one with too large a result, would be refused again. */

@@ -1,4 +1,5 @@
 import type { JobHandler } from "../api/handler-types.js";
+import type { PauseMonitor } from "./pause-monitor.js";
 import type { AttemptPort } from "./steps/attempt-port.js";
 import { runHandler } from "./steps/run-handler.js";
 import type { WorkerReports } from "./worker-reports.js";
@@ -6,6 +7,7 @@ import type { WorkerReports } from "./worker-reports.js";
 /** The parts of a worker that its `Handlers` may use. */
 export interface HandlersHost {
   readonly reports: Pick<WorkerReports<never>, "misuse" | "trouble">;
+  readonly pauses: Pick<PauseMonitor, "onContinued" | "onHandlersLost">;
   /** Called when `room` has grown although no job has ended. */
   onRoom(): void;
 }

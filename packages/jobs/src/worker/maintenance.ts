@@ -2,6 +2,7 @@ import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
 import { atDate, processOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { usingReserve } from "../core/reserve.js";
 import { numberAt, sortable } from "../core/sortable.js";
 import { countWithin } from "../store/bulk.js";
 import {
@@ -87,18 +88,18 @@ export class Maintenance {
 
   /** Catches up on everything, after this worker has joined or another has left. */
   catchUp(): void {
-    this.#chores.recover.request(this.#turnMs);
+    this.#chores.recover.request(this.turnMs);
     this.onDelayed();
     this.onOrphaned();
     this.trimSoon();
   }
 
   onOrphaned(): void {
-    this.#chores.orphans.request(this.#turnMs);
+    this.#chores.orphans.request(this.turnMs);
   }
 
   onDelayed(): void {
-    this.#chores.promote.request(this.#turnMs);
+    this.#chores.promote.request(this.turnMs);
   }
 
   /** A group that may run several jobs admits the next one when a job has started. */
@@ -141,7 +142,8 @@ export class Maintenance {
     for (const alarm of this.#alarms.values()) alarm.cancel();
   }
 
-  get #turnMs(): number {
+  /** How long this worker leaves a chore to those that rank before it. */
+  get turnMs(): number {
     return Math.min(this.#setup.rank(), 10) * turnMs;
   }
 
@@ -226,12 +228,13 @@ export class Maintenance {
       const jobs = await Promise.all(entries.map((entry) => change.load(store.idOf(entry))));
       for (const [at, job] of jobs.entries()) {
         const { key } = entries[at]!;
-        if (job?.record.key === keys.relative(key)) change.promote(job);
+        if (job?.record.key === keys.relative(key))
+          change.promote(job, { wokenAt: job.record.waits && job.record.runAt });
         // The job has moved on since the index was read, or someone has deleted its record.
         else change.draft.delete(key);
       }
     }, this.#stopped.signal);
-    chore.request(this.#turnMs);
+    chore.request(this.turnMs);
   }
 
   async #admit(): Promise<void> {
@@ -294,6 +297,13 @@ export class Maintenance {
     for (const entry of entries)
       for (const one of keys.ofFinished(store.idOf(entry), entry.isInTwin))
         steps.push({ kind: "delete", keys: one });
+    const broods = entries.flatMap(({ value }) => parse<Entry>(value).brood ?? []);
+    for (const brood of broods)
+      steps.push({ kind: "put", key: keys.orphans + brood, value: "true" });
+    if (broods.length > 0) {
+      steps.push({ kind: "put", key: keys.orphaned, value: "" });
+      unchanged.push(usingReserve(keys.prefix));
+    }
     const { signal } = this.#stopped;
     await session.use((client) => client.txn().of(txnParts(unchanged, steps)).commit({ signal }));
   }
@@ -302,7 +312,7 @@ export class Maintenance {
   #requestAt(name: string, time: number, chore: Chore): void {
     this.#alarms.get(name)?.cancel();
     if (this.#stopped.signal.aborted || time >= NEVER) return;
-    const request = () => chore.request(this.#turnMs);
+    const request = () => chore.request(this.turnMs);
     this.#alarms.set(name, atDate(this.#store.clock, time, request));
   }
 

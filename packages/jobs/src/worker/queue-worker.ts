@@ -12,12 +12,13 @@ import {
 import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import { checkClose } from "../api/argument-checks.js";
-import { tracer } from "../api/trace-context.js";
+import { jobContexts } from "../api/trace-context.js";
 import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
 import { type Membership, Presence } from "../core/presence.js";
 import { HistoryRecorder } from "../history/history-recorder.js";
 import { historySourceOf } from "../store/history-source.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
+import { ignoresJournals } from "../store/older-workers.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
 import { Claimer } from "./claimer.js";
@@ -26,7 +27,9 @@ import { type Ending, endAttempt, unrecorded } from "./end-attempt.js";
 import type { Handlers } from "./handlers.js";
 import { Intake, isRefused } from "./intake.js";
 import { type Crash, Maintenance } from "./maintenance.js";
+import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
+import type { Notices } from "./steps/attempt-port.js";
 import { WorkerReports } from "./worker-reports.js";
 
 interface WorkerSetup<Data> {
@@ -53,7 +56,9 @@ export class QueueWorker<Data> implements Worker {
   readonly #intake: Intake;
   readonly #exchanges: Chore;
   readonly #cancellations: Chore;
-  readonly #inTrace = tracer();
+  readonly #pauses: PauseMonitor;
+  /** The keys of the queue's workers that ignore journals. */
+  readonly #olderWorkers = new Set<string>();
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
   readonly #jobs = new BusyMap<RunningJob<Data>, RunningJob<Data>>();
@@ -87,23 +92,22 @@ export class QueueWorker<Data> implements Worker {
       this.#reports.trouble("its history cannot be stored", error),
     );
     this.#claimer = new Claimer(store, { hidesClaims: hasHook });
-    this.#host = {
-      store,
-      support: this.#claimer.support,
-      reports: this.#reports,
-      onEnded: (job) => this.#onEnded(job),
-      onBroken: (error) => this.#onBroken(error),
-      onFull: (job, error) => this.#onFull(job, error),
-    };
-    setup.handlers.attach?.({ reports: this.#reports, onRoom: () => this.#turnSoon() });
     const onError = (error: unknown): void => this.#onTrouble(error);
+    this.#pauses = new PauseMonitor({
+      store,
+      worker: () => this.#presence.membership?.id,
+      isRunning: (run) => this.#isRunning(run),
+      onError,
+    });
+    this.#host = this.#newHost();
+    setup.handlers.attach?.({ ...this.#host, onRoom: () => this.#turnSoon() });
     this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = new Presence({
       client,
       prefix: keys.prefix,
       terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
-      card: { slots: setup.handlers.slots },
+      card: { slots: setup.handlers.slots, readsJournals: true },
       onJoined: () => this.#catchUp(),
       onDeparture: () => this.#catchUp(),
       onLost: (membership) => this.#onLost(membership),
@@ -148,6 +152,33 @@ export class QueueWorker<Data> implements Worker {
     return this.close();
   }
 
+  #newHost(): AttemptHost<Data> {
+    const { stepDefaults, checkReplay } = this.#setup.options;
+    return {
+      store: this.#store,
+      support: this.#claimer.support,
+      reports: this.#reports,
+      settings: { stepDefaults, checkReplay },
+      check: this.#setup.check,
+      contexts: jobContexts(),
+      pauses: this.#pauses,
+      notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false },
+      onEnded: (job) => this.#onEnded(job),
+      onBroken: (error) => this.#onBroken(error),
+      onFull: (job, error) => this.#onFull(job, error),
+    };
+  }
+
+  #announce(notice: keyof Notices, value: boolean): void {
+    if (this.#host.notices[notice] === value) return;
+    this.#host.notices = { ...this.#host.notices, [notice]: value };
+    for (const job of this.#jobs.values()) job.onNotice?.();
+  }
+
+  #isRunning({ id, token }: PausedRun): boolean {
+    return this.#jobs.values().some((one) => one.token === token && one.claim.job.id === id);
+  }
+
   #tieToEngine(): void {
     const { client, clock } = this.#store;
     const scope = scopeOf(client);
@@ -170,6 +201,7 @@ export class QueueWorker<Data> implements Worker {
 
   #catchUp(): void {
     this.#maintenance.catchUp();
+    this.#pauses.catchUp(this.#maintenance.turnMs);
     this.#claimer.reset();
     this.#intake.request();
   }
@@ -186,6 +218,11 @@ export class QueueWorker<Data> implements Worker {
       else if (key === keys.orphaned) this.#maintenance.onOrphaned();
       else if (key === keys.cancel) this.#cancellations.request();
       else if (key === keys.wake && after === undefined) this.#history.discard();
+      else if (key.startsWith(keys.workers)) {
+        if (after !== undefined && ignoresJournals(after.value)) this.#olderWorkers.add(key);
+        else this.#olderWorkers.delete(key);
+        this.#announce("hasOlderWorkers", this.#olderWorkers.size > 0);
+      }
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
       // A deleted key is an expired permit, or a worker that has left.
@@ -290,8 +327,7 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #start(claim: Claim): void {
-    const { handlers, check } = this.#setup;
-    const { group, trace, attempts } = claim.job.record;
+    const { group, attempts } = claim.job.record;
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
     const job = new RunningJob(claim, this.#host);
@@ -307,7 +343,7 @@ export class QueueWorker<Data> implements Worker {
     const cancel = this.#presence.records.get(this.#store.keys.cancel);
     if (cancel !== undefined && cancel.modRevision > claim.job.claim.token)
       this.#cancellations.request();
-    void this.#inTrace(trace, () => job.run(handlers, check));
+    void job.run(this.#setup.handlers);
   }
 
   #onCrashed({ job, error, data, isFinal, isRecorded }: Crash): void {
@@ -316,14 +352,12 @@ export class QueueWorker<Data> implements Worker {
       if (isFinal) this.#history.finished("failed");
       void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data), isFinal);
     } else if (membership !== undefined && this.#state !== "closed") {
-      const isSame = (one: RunningJob<Data>) =>
-        one.token === job.claim.token && one.claim.job.id === job.id;
-      if (this.#jobs.values().some(isSame)) return;
+      if (this.#isRunning({ id: job.id, token: job.claim.token })) return;
       // The attempt ends like one of this worker's own.
       const claim = { job, data, membership, isSuspect: false, permit: undefined };
       const adopted = new RunningJob(claim, this.#host);
       this.#jobs.set(adopted, adopted);
-      adopted.crash(error, this.#setup.check);
+      adopted.crash(error);
     }
   }
 
@@ -375,6 +409,7 @@ export class QueueWorker<Data> implements Worker {
       this.#claimer.reset();
     }
     const outcome = job.outcome!;
+    if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.doubtMs);
     if (ending === "recorded" && (outcome.kind === "completed" || job.isFinalFailure))
       this.#history.finished(outcome.kind === "completed" ? "completed" : "failed", at);
     if (outcome.kind === "crashed") {
@@ -385,7 +420,7 @@ export class QueueWorker<Data> implements Worker {
       if (outcome.isDropped) this.#reports.droppedResult(job.claim.job.id);
     } else if (ending === "recorded" && outcome.kind === "failed") {
       this.#stats.failed += 1;
-      void this.#reports.failure(job.error, job.attempt, job.isFinalFailure);
+      void job.inContext(() => this.#reports.failure(job.error, job.attempt, job.isFinalFailure));
     } else if ((ending === "lost" || ending === "unknown") && outcome.kind !== "released") {
       this.#stats.failed += 1;
       void this.#reports.failure(unrecorded(ending, job.claim.job.id), job.attempt, false);
@@ -409,9 +444,7 @@ export class QueueWorker<Data> implements Worker {
     );
     for (const [at, job] of jobs.entries()) {
       const active = actives[at];
-      if (active === undefined || !parse<ActiveEntry>(active).isCanceled) continue;
-      const message = `job ${JSON.stringify(job.claim.job.id)} was canceled`;
-      job.stop(() => new EngineError("LOCK_LOST", message));
+      if (active !== undefined) job.onClaimRead(parse<ActiveEntry>(active));
     }
   }
 
@@ -435,6 +468,7 @@ export class QueueWorker<Data> implements Worker {
     if (this.#state === "running") this.#state = "draining";
     this.#intake.withdraw();
     this.#setup.handlers.onDrain?.();
+    this.#announce("isClosing", true);
     // If the store does not respond, such jobs are recovered when the lease ends.
     this.#after(RELEASE_TIMEOUT_MS, () => {
       this.#mindsDoubt = false;
@@ -481,6 +515,7 @@ export class QueueWorker<Data> implements Worker {
       await settlesWithin(this.#store.clock, finished, RELEASE_TIMEOUT_MS / 3);
     }
     this.#maintenance.stop();
+    this.#pauses.stop();
     this.#resumption?.cancel();
     await Promise.all([this.#history.close(), this.#presence.close()]);
     await this.#setup.handlers.close?.();

@@ -5,20 +5,31 @@ import type { JobAttempt } from "../api/handler-types.js";
 import {
   describeError,
   failedStepOf,
+  isCancellation,
   isPermanent,
   isRetryLater,
   PermanentFailure,
 } from "../api/job-errors.js";
+import type { JobContexts } from "../api/trace-context.js";
 import type { ExchangeSupport } from "../core/exchanges.js";
-import { type ClaimedJob, isLinked, missingPart, parse } from "../store/job-record.js";
-import { isFinalFailure, type OpenWait, type Outcome } from "../store/outcome.js";
+import {
+  type ActiveEntry,
+  type ClaimedJob,
+  type EarlyPause,
+  isLinked,
+  missingPart,
+  parse,
+} from "../store/job-record.js";
+import { isFinalFailure, type Outcome, type Pause } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Claim } from "./claims.js";
 import type { Handlers } from "./handlers.js";
+import type { PauseMonitor } from "./pause-monitor.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { resultJson } from "./result-json.js";
-import type { AttemptPort, Write } from "./steps/attempt-port.js";
+import type { AttemptPort, Notices, RunTerms, StepSettings, Write } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
+import { overError, pausedError } from "./steps/call.js";
 import type { WorkerReports } from "./worker-reports.js";
 
 /** The parts of a worker that its attempts use. */
@@ -26,6 +37,12 @@ export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
   readonly support: ExchangeSupport;
+  readonly settings: StepSettings;
+  readonly check: Check<Data> | undefined;
+  readonly contexts: JobContexts;
+  readonly pauses: PauseMonitor;
+  /** The notices that apply to all attempts of the worker. */
+  notices: Notices;
   onEnded(job: RunningJob<Data>): void;
   /** Called when the handler cannot be started for any job. */
   onBroken(error: unknown): void;
@@ -45,6 +62,9 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   outcome: Outcome | undefined;
   /** The thrown value, if the outcome is `failed` or `crashed`. */
   error: unknown;
+  onNotice: (() => void) | undefined;
+  readonly settings: StepSettings;
+  #isCanceling = false;
   readonly #signal = new LazySignal();
   readonly #host: AttemptHost<Data>;
   #data: Data | undefined;
@@ -56,6 +76,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   constructor(claim: Claim, host: AttemptHost<Data>) {
     this.claim = claim;
     this.#host = host;
+    this.settings = host.settings;
   }
 
   get attempt(): JobAttempt<Data> {
@@ -83,6 +104,20 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return this.#steps;
   }
 
+  get terms(): RunTerms {
+    const { record } = this.claim.job;
+    const { backoff, timeoutMs, wokenAt, isRechecked, earlyPause } = record;
+    // A child's id is never given to another job, but a retry may add the same child again.
+    const incarnation = record.parent
+      ? ""
+      : `${record.addedAt} ${record.nonce ?? record.dedupe?.order ?? ""}`;
+    return { backoff, timeoutMs, wokenAt, isRechecked, earlyPause, incarnation };
+  }
+
+  get notices(): Notices {
+    return this.#isCanceling ? { ...this.#host.notices, isCanceling: true } : this.#host.notices;
+  }
+
   get support(): ExchangeSupport {
     return this.#host.support;
   }
@@ -107,14 +142,15 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     if (this.writes.length > 0 || record.group !== undefined || isLinked(record)) return false;
     if (this.#steps?.knowsRecord === false || this.#progress?.unsaved !== undefined) return false;
     if (outcome.kind === "completed") return (outcome.result?.length ?? 0) <= batchedResultMax;
+    if (outcome.kind === "canceled") return false;
     return outcome.kind === "postponed" ? !outcome.pausesQueue : outcome.kind !== "parked";
   }
 
   /** Never rejects. */
-  async run(handlers: Handlers<Data>, check: Check<Data> | undefined): Promise<void> {
+  async run(handlers: Handlers<Data>): Promise<void> {
     const { timeoutMs } = this.claim.job.record;
     try {
-      this.#decode(check);
+      this.resetData();
       if (handlers.reserve !== undefined) {
         await handlers.reserve(this).catch((error: unknown) => this.#handBack(error));
         if (this.outcome !== undefined) return;
@@ -148,10 +184,31 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.#progress.report(json);
   }
 
-  park(waits: readonly OpenWait[]): void {
+  inContext<T>(start: () => T): T {
+    return this.#host.contexts(this.claim.job.record.trace, start);
+  }
+
+  park(pause: Pause): void {
     if (this.outcome !== undefined) return;
-    this.#end({ kind: "parked", waits });
-    this.#signal.abort(() => new EngineError("LOCK_LOST", "the job has given up its slot to wait"));
+    this.#end({ kind: "parked", pause });
+    if (!pause.keepsSignal) this.#signal.abort(pausedError);
+  }
+
+  resume(earlyPause: EarlyPause): void {
+    this.#signal.abort(pausedError);
+    this.#host.pauses.onContinued({ id: this.claim.job.id, token: this.token }, earlyPause);
+  }
+
+  onClaimRead(entry: ActiveEntry | undefined): void {
+    const { id } = this.claim.job;
+    if (entry === undefined) {
+      if (this.outcome === undefined) this.stop(() => overError(id));
+    } else if (entry.isCanceled) {
+      this.stop(() => new EngineError("LOCK_LOST", `job ${JSON.stringify(id)} was canceled`));
+    } else if (entry.isCanceling && !this.#isCanceling) {
+      this.#isCanceling = true;
+      this.onNotice?.();
+    }
   }
 
   warn(message: string): void {
@@ -182,9 +239,9 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   /** Ends the attempt of a worker that has died. */
-  crash(error: EngineError, check: Check<Data> | undefined): void {
+  crash(error: EngineError): void {
     try {
-      this.#decode(check);
+      this.resetData();
     } catch (invalid) {
       // The attempt would have ended with this error, had its worker lived.
       this.#fail(invalid);
@@ -204,12 +261,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.skip();
   }
 
-  #decode(check: Check<Data> | undefined): void {
+  resetData(): void {
     try {
       const { job, data } = this.claim;
       if (data === undefined) throw missingPart(job.id, "data");
       this.#data = parse<Data>(data);
-      this.#data = checked(check, this.#data);
+      this.#data = checked(this.#host.check, this.#data);
     } catch (cause) {
       const message = `the job's data is invalid: ${describeError(cause).message}`;
       throw new PermanentFailure(message, { cause });
@@ -239,6 +296,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #failureOf(thrown: unknown): Outcome {
     const { store, reports } = this.#host;
+    if (isCancellation(thrown)) return { kind: "canceled" };
     if (isRetryLater(thrown)) {
       const runAt = store.now() + Math.ceil(thrown.delayMs);
       return { kind: "postponed", runAt, pausesQueue: thrown.pauseQueue };

@@ -6,10 +6,14 @@ import { describeError } from "../api/job-errors.js";
 import type { WorkOptions } from "../api/worker-types.js";
 import type { QueueStore } from "../store/queue-store.js";
 
+/** A worker remembers this many warnings about handlers, so that it prints each only once. */
+const misusesMax = 100;
+
 /** Tells the program about failed attempts, and about trouble in the worker itself. */
 export class WorkerReports<Data> {
   readonly #store: QueueStore;
   readonly #options: WorkOptions<Data>;
+  readonly #misuses = new Set<string>();
   #lastTrouble: string | undefined;
   #hasDroppedResult = false;
 
@@ -50,7 +54,10 @@ export class WorkerReports<Data> {
   }
 
   misuse(id: string, message: string): void {
-    this.trouble(`job ${JSON.stringify(id)}`, message);
+    if (this.#misuses.has(message)) return;
+    if (this.#misuses.size >= misusesMax) this.#misuses.clear();
+    this.#misuses.add(message);
+    this.#warn(`job ${JSON.stringify(id)}`, message);
   }
 
   unsavedProgress(error: unknown): void {

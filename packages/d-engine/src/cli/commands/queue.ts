@@ -135,7 +135,7 @@ const restarts = [
     verb: "run",
     repair: RUN_NOW,
     description:
-      "end the delay, backoff or sleep of a job; the job goes to the back of its queue, but keeps its position in its group",
+      "end the delay, backoff or sleep of a job; the job keeps its position in its group",
     all: "run every delayed, backing-off or sleeping job now",
   },
 ];
@@ -145,10 +145,18 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
     const command = subcommand(queue, verb, description)
       .argument("[id]", "job id")
       .option("--all", all, false);
+    if (repair === RETRY)
+      command.option("--from-step <step>", "run this step and all later ones again");
     addRemoteOptions(command).action(
-      (name: string, id: string | undefined, options: QueueOptions & { readonly all: boolean }) => {
+      (
+        name: string,
+        id: string | undefined,
+        options: RepairOptions & { readonly all: boolean },
+      ) => {
         if (options.all === (id !== undefined))
           command.error("error: give either a job id or --all");
+        if (options.all && options.fromStep !== undefined)
+          command.error("error: --from-step needs a job id");
         return finish("writes", options, () =>
           id === undefined
             ? repairAll(repair, name, options, io)

@@ -13,6 +13,7 @@ import { notFound, queueNotFound } from "./job-output.js";
 
 export interface RepairOptions extends QueueOptions {
   readonly yes?: boolean;
+  readonly fromStep?: string;
 }
 
 /** A command's change to all jobs in a state. */
@@ -71,10 +72,15 @@ export function removal(one: "cancel" | "remove", state: InspectedState | undefi
 export async function repairJob(
   { done, kind, one }: JobRepair,
   { name, id }: { readonly name: string; readonly id: string },
-  options: QueueOptions,
+  options: RepairOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const isChanged = await withQueue(name, options, ({ jobs }) => jobs[one](id));
+  const { fromStep } = options;
+  const isChanged = await withQueue(name, options, ({ jobs, client, ref }) => {
+    if (fromStep === undefined) return jobs[one](id);
+    if (ref.kind === "jobs") return queue(client, name).retry(id, { fromStep });
+    throw new EngineError("INVALID_REQUEST", "jobs of BullMQ have no steps; leave out --from-step");
+  });
   printCount(done, Number(isChanged), options, io);
   return isChanged ? EXIT.ok : notFound(name, `${kind} ${JSON.stringify(id)}`, io);
 }

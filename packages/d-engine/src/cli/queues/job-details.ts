@@ -83,7 +83,8 @@ function timelineTable({ attemptLog, steps, state }: InspectedDetails): string[]
   return table(["KIND", "NAME", "STATE", "STARTED", "TOOK", "OUTCOME"], rows);
 }
 
-function outcomeOf({ state, until, result, children }: StepInfo): string {
+function outcomeOf({ state, until, result, error, children }: StepInfo): string {
+  if (error !== undefined) return shortened(errorText(error));
   if (children !== undefined) {
     const { completed, failed, unfinished } = children;
     return `${completed} completed, ${failed} failed, ${unfinished} unfinished`;

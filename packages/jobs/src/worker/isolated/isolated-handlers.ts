@@ -65,7 +65,9 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
       if (end.kind === "parked") {
         // Parking aborts the signal, which must not end the runner.
         runner.release();
-        return attempt.park(end.waits);
+        const untilMs = this.#setup.clock.nowMs() + end.pause.doubtMs;
+        runner.doubtUntilMs = Math.max(runner.doubtUntilMs, untilMs);
+        return attempt.park(end.pause);
       }
       hasWrites = end.hasWrites && !attempt.isOver;
       if (hasWrites) attempt.addWrite((tx) => runner.writeCompletion(tx));
@@ -81,7 +83,9 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
     this.#waiting.delete(attempt);
     runner?.release();
     if (!runner?.isUsable) return;
-    const timer = this.#setup.clock.setTimer(IDLE_MS_MAX, () => this.#retire(runner));
+    const { clock } = this.#setup;
+    const idleMs = Math.max(IDLE_MS_MAX, runner.doubtUntilMs - clock.nowMs());
+    const timer = clock.setTimer(idleMs, () => this.#retire(runner));
     this.#idle.set(runner, timer);
     this.#wakeWaiting();
   }
@@ -104,7 +108,9 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
   #start(): Runner {
     const runner: Runner = new Runner(this.#setup, {
       onMisuse: (id, message) => this.#host?.reports.misuse(id, message),
+      onContinued: (run, earlyPause) => this.#host?.pauses.onContinued(run, earlyPause),
       onEnding: (error) => {
+        if (this.#setup.clock.nowMs() < runner.doubtUntilMs) this.#host?.pauses.onHandlersLost();
         if (this.#leaveIdle(runner)) this.#host?.reports.trouble("between two jobs", error);
       },
       onExit: () => {
@@ -120,6 +126,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
 
   #retire(runner: Runner): void {
     this.#leaveIdle(runner);
+    runner.doubtUntilMs = Number.NEGATIVE_INFINITY;
     runner.end(closedError());
   }
 

@@ -9,9 +9,11 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import {
   isPermanent,
   isRetryLater,
+  JobCanceledError,
   JobFailedError,
   PermanentFailure,
   RetryLater,
+  StepFailedError,
 } from "../../api/job-errors.js";
 
 export type PackedError =
@@ -28,6 +30,7 @@ interface Field {
 }
 
 const builtIn = { AggregateError, RangeError, ReferenceError, SyntaxError, TypeError, URIError };
+const knownByName = { JobCanceledError, JobFailedError, StepFailedError };
 /** Further errors and lists inside an error become text. This also ends a cycle of causes. */
 const partsMax = 100;
 /** These may be getters of a prototype, as in a `DOMException`. */
@@ -41,7 +44,7 @@ export function packError(thrown: unknown): PackedError {
 export function unpackError(packed: PackedError): unknown {
   if (packed.kind === "value") return deserialize(packed.bytes);
   if (packed.kind === "list") return packed.items.map(unpackError);
-  const classes = { ...builtIn, EngineError, JobFailedError, PermanentFailure, RetryLater };
+  const classes = { ...builtIn, ...knownByName, EngineError, PermanentFailure, RetryLater };
   const { prototype } = classes[packed.className as keyof typeof classes] ?? Error;
   const error: Error = Object.setPrototypeOf(new Error(), prototype);
   for (const { key, isSymbol, enumerable, value } of packed.fields) {
@@ -83,7 +86,7 @@ function fieldsOf(error: Error, budget: { partsLeft: number }): Field[] {
 function classNameOf(error: Error): string {
   if (isPermanent(Object.getPrototypeOf(error))) return "PermanentFailure";
   if (isRetryLater(Object.getPrototypeOf(error))) return "RetryLater";
-  if (error.name === "JobFailedError") return "JobFailedError";
+  if (Object.hasOwn(knownByName, error.name)) return error.name;
   if (isEngineError(error)) return "EngineError";
   return Object.entries(builtIn).find(([, type]) => error instanceof type)?.[0] ?? "Error";
 }

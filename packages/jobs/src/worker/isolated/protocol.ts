@@ -6,8 +6,16 @@
 import type { MessagePort } from "node:worker_threads";
 import type { JobAttempt } from "../../api/handler-types.js";
 import type { TraceCarrier } from "../../api/trace-context.js";
-import type { OpenWait } from "../../store/outcome.js";
-import type { DoneStep, StepStore } from "../steps/attempt-port.js";
+import type { EarlyPause } from "../../store/job-record.js";
+import type { Pause } from "../../store/outcome.js";
+import type { PausedRun } from "../pause-monitor.js";
+import type {
+  DoneStep,
+  Notices,
+  RunTerms,
+  StepSettings,
+  StepStore,
+} from "../steps/attempt-port.js";
 import type { PackedError } from "./packed-errors.js";
 import type { Message } from "./peer.js";
 
@@ -18,6 +26,7 @@ export interface RunnerCalls {
   run(start: AttemptStart): Promise<HandlerEnd>;
   /** Calls a `Write` of the handler, and returns the changes that no read has carried. */
   write(attempt: number, write: number, tx: number): Promise<TxChange[]>;
+  notice(notices: Notices): void;
   /** Aborts the handler's signal, and exits once the handler has ended. */
   end(reason: PackedError): void;
 }
@@ -29,6 +38,9 @@ export interface WorkerCalls {
   /** Applies the changes, and then reads. */
   read(tx: number, changes: TxChange[], method: TxRead, args: unknown[]): Promise<unknown>;
   progress(attempt: number, json: string): void;
+  /** Returns the attempt again. The handler can change only the runner's copy of its data. */
+  describe(attempt: number): Promise<JobAttempt<unknown>>;
+  resume(run: PausedRun, earlyPause: EarlyPause): void;
   warn(jobId: string, message: string): void;
   /** Reports the uncaught exception that is about to end a process. */
   crashed(error: PackedError): void;
@@ -52,11 +64,14 @@ export interface AttemptStart {
   readonly token: number;
   readonly queue: string;
   readonly trace: TraceCarrier | undefined;
+  readonly settings: StepSettings;
+  readonly terms: RunTerms;
+  readonly notices: Notices;
 }
 
 export type HandlerEnd =
   | { readonly kind: "returned"; readonly json: string | undefined; readonly hasWrites: boolean }
-  | { readonly kind: "parked"; readonly waits: readonly OpenWait[] };
+  | { readonly kind: "parked"; readonly pause: Pause };
 
 export interface ToRunner {
   readonly message: Message;

@@ -3,6 +3,7 @@ import { dateMsOf } from "@d-engine/coordination/internal";
 import { type Clock, EngineError, realTime, type Timer } from "@d-engine/core";
 import { describeError, PermanentFailure } from "../../api/job-errors.js";
 import { currentTrace } from "../../api/trace-context.js";
+import { HOOK_MS_MAX, hookTimeout } from "../hook-limit.js";
 import type { AttemptPort } from "../steps/attempt-port.js";
 import { type Launched, launchProcess, launchThread } from "./launch.js";
 import { LentTransaction } from "./lent-transaction.js";
@@ -27,6 +28,7 @@ export interface RunnerSetup {
 
 export interface RunnerListener {
   onMisuse(jobId: string, message: string): void;
+  onContinued: WorkerCalls["resume"];
   /** Called once, when the runner becomes unusable. */
   onEnding(error: unknown): void;
   onExit(): void;
@@ -35,13 +37,13 @@ export interface RunnerListener {
 /** The time between the abort of a handler's signal and the kill. */
 export const KILL_GRACE_MS = 250;
 export const LOAD_MS_MAX = 60_000;
-/** The limit for one call of an `onComplete` function. The job's own timeout ends before it. */
-export const WRITE_MS_MAX = 30_000;
 
 /** The worker's end of a thread or child process that runs one job at a time. */
 export class Runner {
   /** Rejects if the file provides no handler. */
   readonly loaded: Promise<void>;
+  /** Until this time, the handler of a job that it has paused may turn out to be still at work. */
+  doubtUntilMs = Number.NEGATIVE_INFINITY;
   readonly #setup: RunnerSetup;
   readonly #listener: RunnerListener;
   readonly #launched: Launched;
@@ -75,11 +77,13 @@ export class Runner {
 
   /** Runs the handler. Until `release`, an abort of the attempt's signal ends the runner. */
   async run(port: AttemptPort): Promise<HandlerEnd> {
-    const { attempt, token, queue, signal } = port;
+    const { attempt, token, queue, signal, settings, terms, notices } = port;
     signal.throwIfAborted();
     this.#port = port;
     signal.addEventListener("abort", this.#onAbort);
-    const start = { number: ++this.#attempts, attempt, token, queue, trace: currentTrace() };
+    port.onNotice = () => this.#peer.notify("notice", port.notices);
+    const [number, trace] = [++this.#attempts, port.inContext(currentTrace)];
+    const start = { number, attempt, token, queue, trace, settings, terms, notices };
     try {
       // Without `await`, this catches only the failure to send.
       return this.#peer.call("run", start);
@@ -97,6 +101,7 @@ export class Runner {
 
   release(): void {
     this.#port?.signal.removeEventListener("abort", this.#onAbort);
+    if (this.#port !== undefined) this.#port.onNotice = undefined;
     this.#port = undefined;
   }
 
@@ -140,9 +145,9 @@ export class Runner {
   async #write(attempt: number, write: number, tx: Transaction): Promise<void> {
     const [number, lent] = [++this.#lastTx, new LentTransaction(tx)];
     this.#transactions.set(number, lent);
-    const timer = this.#setup.clock.setTimer(WRITE_MS_MAX, () => {
-      this.end(new EngineError("WAIT_TIMEOUT", `onComplete did not finish in ${WRITE_MS_MAX} ms`));
-    });
+    const timer = this.#setup.clock.setTimer(HOOK_MS_MAX, () =>
+      this.end(hookTimeout("onComplete")),
+    );
     try {
       lent.apply(await this.#peer.call("write", attempt, write, number));
     } finally {
@@ -169,6 +174,8 @@ export class Runner {
       progress: (attempt, json) => {
         if (attempt === this.#attempts) this.#port?.report(json);
       },
+      describe: async (attempt) => this.#portOf(attempt).attempt,
+      resume: (run, earlyPause) => this.#listener.onContinued(run, earlyPause),
       warn: (jobId, message) => this.#listener.onMisuse(jobId, message),
       crashed: (error) => this.end(this.#crashOf(unpackError(error))),
     };

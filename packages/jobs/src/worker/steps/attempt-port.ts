@@ -1,10 +1,12 @@
 import type { Transaction } from "@d-engine/coordination";
 import type { Clock } from "@d-engine/core";
 import type { JobAttempt } from "../../api/handler-types.js";
-import type { ChildResult, OpenChild } from "../../store/family.js";
-import type { OpenWait } from "../../store/outcome.js";
-import type { PreparedJob } from "../../store/prepare-job.js";
-import type { StoredStep } from "../../store/waits.js";
+import type { WorkOptions } from "../../api/worker-types.js";
+import type { NewChildren } from "../../store/add-children.js";
+import type { EarlyPause, JobRecord } from "../../store/job-record.js";
+import type { EntryWrite } from "../../store/journal-entry.js";
+import type { OpenWait, Pause } from "../../store/outcome.js";
+import type { Children, LoadedJournal, LoadedStep } from "../../store/read-journal.js";
 
 export type Write = (tx: Transaction) => unknown;
 
@@ -19,59 +21,81 @@ export interface AttemptPort<Data = unknown> {
   /** Whether the attempt has its outcome, which the handler can no longer change. */
   readonly isOver: boolean;
   readonly steps: StepStore;
+  readonly settings: StepSettings;
+  readonly terms: RunTerms;
+  readonly notices: Notices;
+  /** Called when `notices` has changed. */
+  onNotice: (() => void) | undefined;
+  /** Calls `start` in a new async context, which has the job's trace and nothing from other jobs. */
+  inContext<T>(start: () => T): T;
   /** @throws EngineError `LOCK_LOST` if the attempt is over */
   addWrite(write: Write): void;
   /** Takes a report of progress, as JSON. */
   report(json: string): void;
   /** Ends the attempt, and delays the job until one of the waits has ended. */
-  park(waits: readonly OpenWait[]): void;
+  park(pause: Pause): void;
+  /** Gives `attempt` a new copy of the job's data, which the handler may have changed. */
+  resetData(): Promise<void> | void;
+  /** Wakes the job that `park` has delayed. */
+  resume(earlyPause: EarlyPause): void;
   warn(message: string): void;
 }
 
-/** A `StoredStep`, with the revision and the size of its key's value. */
-export interface LoadedStep extends StoredStep {
-  readonly revision: number;
-  readonly bytes: number;
+export type StepSettings = {
+  readonly [Name in "stepDefaults" | "checkReplay"]: WorkOptions<never>[Name] | undefined;
+};
+
+/** The parts of a job's record that its steps depend on. */
+export interface RunTerms
+  extends Pick<JobRecord, "backoff" | "timeoutMs" | "wokenAt" | "isRechecked" | "earlyPause"> {
+  /** Differs between the jobs that have had the same id. */
+  readonly incarnation: string;
 }
 
-/** The children of one step, by their index. */
-export interface Children {
-  readonly open: Map<number, OpenChild>;
-  readonly ended: Map<number, ChildResult>;
-}
-
-export interface LoadedSteps {
-  /** By `KIND/NAME`. */
-  readonly steps: Map<string, LoadedStep>;
-  /** By the name of the step. */
-  readonly children: Map<string, Children>;
-}
-
-/** The children that a step has yet to add, out of `count`. */
-export interface NewChildren {
-  readonly step: string;
-  readonly queue: string;
-  readonly count: number;
-  readonly jobs: readonly { readonly index: number; readonly job: PreparedJob }[];
+/** The facts that may change while a handler runs. */
+export interface Notices {
+  /** Whether the worker is closing. */
+  readonly isClosing: boolean;
+  /** Whether the job has been canceled gracefully since it was claimed. */
+  readonly isCanceling: boolean;
+  /** Whether the queue has a worker that ignores journals. */
+  readonly hasOlderWorkers: boolean;
 }
 
 /** A step that has just returned. */
 export interface DoneStep {
   readonly name: string;
-  /** When it started. */
-  readonly since: number;
-  /** Its result. */
-  readonly json: string | undefined;
+  /** Its `StoredStep`, as JSON. */
+  readonly value: string;
 }
 
-/** The stored steps of a running job. Each call retries until it succeeds or the attempt is over. */
+/** The open waits of a run, by name. */
+export interface NewsRequest {
+  readonly signals: readonly string[];
+  /** The waits for signals whose deadline has passed. */
+  readonly timeouts: readonly OpenWait[];
+  readonly children: readonly string[];
+  readonly messagesFrom: number | undefined;
+}
+
+/** The waits that have ended, by name, and the new messages. */
+export interface News {
+  readonly signals: Map<string, LoadedStep>;
+  readonly children: Map<string, Children>;
+  readonly messages: readonly LoadedStep[];
+}
+
+/** The journal of a running job. Each call retries until it succeeds or the attempt is over. */
 export interface StepStore {
-  load(): Promise<LoadedSteps>;
+  load(): Promise<LoadedJournal>;
   /** Stores the result of a step together with the writes. */
   save(step: DoneStep, write: Write | undefined): Promise<void>;
-  /** Reads a sleep or signal again. If `until` has come and it has not ended, it stores that it has. */
-  recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined>;
-  addChildren(children: NewChildren): Promise<void>;
-  /** Resolves to `undefined` while some are unfinished. */
-  recheckChildren(step: string): Promise<Children | undefined>;
+  /** Stores entries. If they need several transactions, the first entries are stored first. */
+  write(entries: readonly EntryWrite[]): Promise<void>;
+  /** Stores the timeouts of the signals that have not come, and then reads. */
+  check(request: NewsRequest): Promise<News>;
+  /** Resolves to the number of children for which their queue had no room. */
+  addChildren(children: NewChildren): Promise<number>;
+  readChildren(step: string): Promise<Children | undefined>;
+  pauseQueue(until: number): Promise<void>;
 }

@@ -1,31 +1,37 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
+import type { KeyRange, TxnCondition, TxnStep } from "@d-engine/client";
 import { exchange, isFull, txnParts } from "@d-engine/client/internal";
 import type { Transaction } from "@d-engine/coordination";
 import { retryBackoff } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
 import { type ExchangeSupport, unchanged } from "../../core/exchanges.js";
-import { sortable } from "../../core/sortable.js";
-import { addJobs } from "../../store/add-jobs.js";
-import type { ChildResult, OpenChild } from "../../store/family.js";
+import { addChildren, type NewChildren } from "../../store/add-children.js";
 import { batchesOf } from "../../store/job-adder.js";
-import { type ClaimedJob, changed, EXTENDED, parse } from "../../store/job-record.js";
+import {
+  type ActiveEntry,
+  type ClaimedJob,
+  changed,
+  EXTENDED,
+  parse,
+} from "../../store/job-record.js";
+import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
 import type { OpenWait } from "../../store/outcome.js";
 import type { QueueChange } from "../../store/queue-change.js";
 import { RELATIVE_KEYS } from "../../store/queue-keys.js";
 import type { QueueStore } from "../../store/queue-store.js";
-import { finishedStep, RESULT_BYTES_MAX, type StoredStep } from "../../store/waits.js";
+import {
+  type Children,
+  type LoadedJournal,
+  readChildren,
+  readJournal,
+} from "../../store/read-journal.js";
+import { pauseUntil } from "../../store/repairs.js";
 import type { Claim } from "../claims.js";
+import { withinHookLimit } from "../hook-limit.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
-import type {
-  Children,
-  DoneStep,
-  LoadedSteps,
-  NewChildren,
-  StepStore,
-  Write,
-} from "./attempt-port.js";
-import { readChildren, readSteps } from "./read-steps.js";
+import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
+import { overError } from "./call.js";
+import { readNews } from "./read-news.js";
 
 /** An attempt, as its `AttemptStore` sees it. */
 export interface StoringAttempt {
@@ -34,12 +40,17 @@ export interface StoringAttempt {
   readonly support: ExchangeSupport;
   /** Called with the store's refusal when a write starts to wait for free space, and without when it ends. */
   onFull(error: unknown): void;
+  /** Called with the job's active entry, or without one if the attempt no longer holds the job. */
+  onClaimRead(entry: ActiveEntry | undefined): void;
 }
 
-/** The results of the children of one step. */
-const childResultsBytesMax = 32 * 1_048_576;
+/** Puts a key, or deletes it if there is no value. */
+type KeyWrite = readonly [key: string, value: string | undefined];
+
+/** The most entries, timeouts or retried children in one transaction. */
+const partMax = 100;
 /** A step with up to this many characters may use the job reserve of a full store. */
-const leanStepChars = 322;
+const leanStepChars = 400;
 
 /** Writes for a running attempt. Each commit checks that the attempt still holds its job. */
 export class AttemptStore implements StepStore {
@@ -59,22 +70,21 @@ export class AttemptStore implements StepStore {
     return this.#job.record.version === EXTENDED && !this.#addsChildren;
   }
 
-  load(): Promise<LoadedSteps> {
-    return this.#persist(() => readSteps(this.#store, this.#job));
+  load(): Promise<LoadedJournal> {
+    return this.#persist(() => readJournal(this.#store, this.#job));
   }
 
-  async save({ name, since, json }: DoneStep, write: Write | undefined): Promise<void> {
+  async save({ name, value }: DoneStep, write: Write | undefined): Promise<void> {
     const key = this.#store.keys.step(this.#job.id, `step/${name}`);
-    const value = finishedStep(since, this.#store.now(), json);
     const isLean = write === undefined && value.length <= leanStepChars;
     await this.#persist(
       async (progress) => {
-        if (write === undefined && (await this.#putAtOnce(key, value))) return;
+        if (write === undefined && (await this.#putAtOnce([[key, value]]))) return;
         await this.#change(isLean, async (change, _, tx) => {
           // An earlier try may have committed without a response.
           if ((await change.value(key)) !== undefined) return;
           progress.isInWrites = true;
-          await write?.(tx);
+          await withinHookLimit(this.#store, "onComplete", write?.(tx));
           progress.isInWrites = false;
           change.draft.put(key, value);
         });
@@ -86,39 +96,74 @@ export class AttemptStore implements StepStore {
   /** Tries once. */
   async saveProgress(json: string): Promise<void> {
     const key = this.#store.keys.progress(this.#job.id);
-    if (await this.#putAtOnce(key, json)) return;
+    if (await this.#putAtOnce([[key, json]])) return;
     await this.#change(false, async ({ draft }) => draft.put(key, json));
   }
 
-  recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined> {
-    const store = this.#store;
-    const { kind, name, since, until, openAt } = wait;
-    const key = store.keys.step(this.#job.id, `${kind}/${name}`);
-    return this.#persist(async () => {
-      const isDue = until <= store.now();
-      if (!isDue && openAt === undefined) {
-        const [stored] = await store.values([key]);
-        return stored && parse<StoredStep>(stored);
-      }
-      return await this.#change(true, async (change) => {
-        const stored = await change.value<StoredStep>(key);
-        if (stored?.at !== undefined) return stored;
-        const step = isDue
-          ? { since, at: until, until }
-          : { since, ...stored, until, openAt: openAt! };
-        change.draft.put(key, JSON.stringify(step));
-        return step;
+  write(entries: readonly EntryWrite[]): Promise<void> {
+    const { keys } = this.#store;
+    const all = entries.map(([key, value]): KeyWrite => [keys.entry(this.#job.id, key), value]);
+    return this.#inParts(partsOf(all), "the job's journal", async (writes) => {
+      if (await this.#putAtOnce(writes)) return;
+      const isLean = writes.every(([, value = ""]) => value.length <= leanStepChars);
+      await this.#change(isLean, async ({ draft }) => {
+        for (const [key, value] of writes) draft.set(key, value);
       });
     });
   }
 
-  async addChildren({ jobs, ...step }: NewChildren): Promise<void> {
-    const parts = batchesOf(jobs, ({ job }) => [job]);
-    for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
-      const some = { ...step, jobs: part };
+  async check(request: NewsRequest): Promise<News> {
+    const timeOut = async (change: QueueChange, { name, since, until }: OpenWait) => {
+      const key = change.store.keys.step(this.#job.id, `signal/${name}`);
+      if ((await change.value<StoredStep>(key))?.at === undefined)
+        change.draft.put(key, JSON.stringify({ since, at: until, until }));
+    };
+    await this.#inParts(partsOf(request.timeouts), "a timeout", (waits) =>
+      this.#change(true, (change) => Promise.all(waits.map((wait) => timeOut(change, wait)))),
+    );
+    return await this.#persist(() => readNews(this.#store, this.#job, request));
+  }
+
+  async addChildren({ jobs: all, ...step }: NewChildren): Promise<number> {
+    const batches = batchesOf(all, ({ job }) => [job]);
+    const parts = step.areRetried ? batches.flatMap(partsOf) : batches;
+    let left = all.length;
+    this.#addsChildren = true;
+    await this.#inParts(
+      parts,
+      `the children of step ${JSON.stringify(step.step)}`,
+      async (jobs) => {
+        const room = await this.#change(false, (change, job, tx) =>
+          addChildren(this.#store.changesIn(tx), change, job, { ...step, jobs }),
+        );
+        if (room === undefined) left -= jobs.length;
+        else parts.splice(0, parts.length, jobs.slice(0, room));
+      },
+    );
+    return left;
+  }
+
+  readChildren(step: string): Promise<Children | undefined> {
+    return this.#persist(async () => (await readChildren(this.#store, this.#job, step)).get(step));
+  }
+
+  pauseQueue(until: number): Promise<void> {
+    return this.#persist(() => this.#change(true, (change) => pauseUntil(change, until)));
+  }
+
+  get #job(): ClaimedJob {
+    return this.#attempt.claim.job;
+  }
+
+  /** Takes the parts from their list, and commits each. An empty part ends the list. */
+  async #inParts<Item>(
+    parts: (readonly Item[])[],
+    what: string,
+    commit: (part: readonly Item[]) => Promise<unknown>,
+  ): Promise<void> {
+    for (let part = parts.shift(); part?.length; part = parts.shift()) {
       try {
-        const what = `the children of step ${JSON.stringify(step.step)}`;
-        await this.#persist(() => this.#addSome(some), what);
+        await this.#persist(() => commit(part), what);
       } catch (error) {
         // The store may be configured for smaller transactions.
         if (!isEngineError(error, "INVALID_REQUEST") || part.length === 1) throw error;
@@ -127,65 +172,18 @@ export class AttemptStore implements StepStore {
     }
   }
 
-  recheckChildren(step: string): Promise<Children | undefined> {
-    const store = this.#store;
-    return this.#persist(async () => {
-      const prefix = store.keys.children(this.#job.record.brood!, step);
-      if ((await store.read({ prefix }, { countOnly: true })).count > 0) return undefined;
-      return (await readChildren(store, this.#job, step)).get(step);
-    });
-  }
-
-  get #job(): ClaimedJob {
-    return this.#attempt.claim.job;
-  }
-
-  async #addSome({ step, queue, count, jobs }: NewChildren): Promise<void> {
-    const store = this.#store;
-    const { keys } = store;
-    const resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(childResultsBytesMax / count));
-    this.#addsChildren = true;
-    await this.#change(false, async (change, job, tx) => {
-      const { id, record } = job;
-      const brood = record.brood ?? change.order();
-      if (record.brood === undefined) await change.extend(job, { brood });
-      const [open, results] = [keys.children(brood, step), keys.results(id, step)];
-      const first = sortable(jobs[0]!.index);
-      const [child, ended] = await Promise.all([
-        change.value(open + first),
-        change.value<ChildResult>(results + first),
-      ]);
-      // An earlier try may have committed without a response.
-      if (child !== undefined || ended?.brood === brood) return;
-      const linked = jobs.map(({ index, job: one }) => {
-        const parent = { queue: store.name, id, brood, step, index, resultBytesMax };
-        return { ...one, record: changed(one.record, { version: EXTENDED, parent }) };
-      });
-      const added = await addJobs(store.changesIn(tx).of(store.sibling(queue)), linked);
-      for (const [at, { index }] of jobs.entries()) {
-        const entry: OpenChild = { queue, id: added[at]!.id };
-        change.draft.put(open + sortable(index), JSON.stringify(entry));
-        if (step === record.failedStep) change.draft.delete(results + sortable(index));
-      }
-      const key = keys.step(id, `children/${step}`);
-      const since = (await change.value<StoredStep>(key))?.since ?? store.now();
-      change.draft.put(key, JSON.stringify({ since, count, queue }));
-    });
-  }
-
-  /** Puts a key of the job in one round trip. Resolves to false if that takes `#change`. */
-  async #putAtOnce(key: string, value: string): Promise<boolean> {
+  /** Writes keys of the job in one round trip. Resolves to false if that takes `#change`. */
+  async #putAtOnce(writes: readonly KeyWrite[]): Promise<boolean> {
     if (this.#job.record.version === EXTENDED)
-      return (await this.#putByExchange(key, value)) || (await this.#put(key, value));
-    if (this.#extending !== undefined)
-      return await this.#extending.then(() => this.#put(key, value));
-    const first = this.#put(key, value);
+      return (await this.#putByExchange(writes)) || (await this.#put(writes));
+    if (this.#extending !== undefined) return await this.#extending.then(() => this.#put(writes));
+    const first = this.#put(writes);
     this.#extending = Promise.allSettled([first]);
     return await first;
   }
 
   /** Costs half as much as a transaction, but fails once a signal or `cancel` has rewritten the claim. */
-  async #putByExchange(key: string, value: string): Promise<boolean> {
+  async #putByExchange(all: readonly KeyWrite[]): Promise<boolean> {
     const { keys, session } = this.#store;
     const { support, claim } = this.#attempt;
     if (!support.isAvailable) return false;
@@ -193,7 +191,7 @@ export class AttemptStore implements StepStore {
       id,
       claim: { token },
     } = claim.job;
-    const writes = [{ key: keys.relative(key), value, ttlMs: 0 }];
+    const writes = all.map(([key, value]) => ({ key: keys.relative(key), value, ttlMs: 0 }));
     const conditions = [unchanged(RELATIVE_KEYS.active(id), token)];
     const changes = [{ conditions, writes, hasRevision: false }];
     const command = {
@@ -215,21 +213,29 @@ export class AttemptStore implements StepStore {
     }
   }
 
-  async #put(key: string, value: string): Promise<boolean> {
+  async #put(writes: readonly KeyWrite[]): Promise<boolean> {
     const { keys, session } = this.#store;
     const { id, record, claim } = this.#job;
     const conditions: TxnCondition[] = [{ key: keys.active(id), createRevision: claim.token }];
-    const steps: TxnStep[] = [{ kind: "put", key, value }];
+    const steps = writes.map(
+      ([key, value]): TxnStep =>
+        value === undefined ? { kind: "delete", keys: key } : { kind: "put", key, value },
+    );
     const extended =
       record.version === EXTENDED ? undefined : changed(record, { version: EXTENDED });
     if (extended !== undefined) {
       conditions.push({ key: keys.job(id), modRevision: { less: claim.token } });
       steps.push({ kind: "put", key: keys.job(id), value: JSON.stringify(extended) });
-    }
+    } else steps.push({ kind: "range", keys: keys.active(id) });
     const options = { signal: this.#attempt.claim.membership.lease.lost };
     try {
       const parts = txnParts(conditions, steps);
-      const { succeeded } = await session.use((one) => one.txn().of(parts).commit(options));
+      const { succeeded, results } = await session.use((one) =>
+        one.txn().of(parts).commit(options),
+      );
+      // The next step must not start after a cancellation that the worker has yet to hear of.
+      if (succeeded && extended === undefined)
+        this.#attempt.onClaimRead(parse((results.at(-1) as KeyRange).entries[0]!.value));
       if (succeeded && extended !== undefined && this.#job.record === record)
         this.#attempt.claim.job = { id, record: extended, claim };
       return succeeded;
@@ -247,10 +253,13 @@ export class AttemptStore implements StepStore {
     const { id, claim } = this.#job;
     const run = async (change: QueueChange, tx: Transaction) => {
       const job = await change.load(id);
-      if (job?.claim?.token !== claim.token || job.claim.entry.isCanceled) throw overError(id);
+      const held = job?.claim?.token === claim.token ? job.claim : undefined;
+      this.#attempt.onClaimRead(held?.entry);
+      // A suspended child still stores the step that it has begun.
+      if (!job || !held || (held.entry.isCanceled && !held.entry.afterCancel)) throw overError(id);
       change.mayEvict = true;
       const record = await change.extend(job);
-      const result = await work(change, { id, record, claim: job.claim }, tx);
+      const result = await work(change, { id, record, claim: held }, tx);
       return { result, record: (await change.load(id))!.record };
     };
     const { lost } = this.#attempt.claim.membership.lease;
@@ -288,9 +297,9 @@ export class AttemptStore implements StepStore {
   }
 }
 
-function overError(id: string): EngineError {
-  const message = `the attempt at job ${JSON.stringify(id)} is over, so its steps are refused`;
-  return new EngineError("LOCK_LOST", message);
+function partsOf<Item>(items: readonly Item[]): (readonly Item[])[] {
+  const length = Math.ceil(items.length / partMax);
+  return Array.from({ length }, (_, at) => items.slice(at * partMax, (at + 1) * partMax));
 }
 
 /** An invalid write, such as too large a result, would be refused again. */

@@ -1,73 +1,167 @@
-import { dateMsOf } from "@d-engine/coordination/internal";
+import { createHash } from "node:crypto";
+import { invariant } from "@d-engine/core";
 import type { ChildJob } from "../../api/handler-types.js";
 import { failedChild } from "../../api/job-errors.js";
 import type { JobOptions } from "../../api/job-types.js";
+import type { NewChildren } from "../../store/add-children.js";
 import type { ChildResult } from "../../store/family.js";
 import { NEVER } from "../../store/job-record.js";
 import { prepareJob, rulesOfQueues } from "../../store/prepare-job.js";
-import type { AttemptPort, Children, LoadedSteps } from "./attempt-port.js";
-import { type Reached, refused, refusing } from "./reached.js";
+import type { Children } from "../../store/read-journal.js";
+import { type Call, type Ended, refused, refusing } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import { lastOf, type Moment } from "./open-waits.js";
+import { refuseIfEnclosed } from "./wait-calls.js";
 
 /** The arguments of `child` or `children`, and what it returns. */
-export interface ChildrenCall {
+export interface ChildrenArguments {
   readonly queue: { readonly name: string } | string;
   readonly jobs: readonly ChildJob<unknown>[];
   readonly returns: "one" | "all" | "settled";
+  readonly check: () => void;
 }
 
-/** Adds the children that an earlier run has not, and returns their results if all have ended. */
+/** A parent checks a full queue again after a quarter of the time that it has waited, within these. */
+const fullQueuePollMs = { min: 250, max: 30_000 };
+
+/** Adds the children that an earlier run has not, and waits for them all. */
 export async function reachChildren(
-  port: AttemptPort,
-  step: string,
-  call: ChildrenCall,
-  loaded: LoadedSteps,
-): Promise<Reached> {
-  const count = loaded.steps.get(`children/${step}`)?.count ?? call.jobs.length;
-  const known: Children = loaded.children.get(step) ?? { open: new Map(), ended: new Map() };
-  if (known.ended.size === count) return outcomeOf(step, call, known);
-  const missing: number[] = [];
-  for (let index = 0; index < count; index++)
-    if (!known.open.has(index) && !known.ended.has(index)) missing.push(index);
-  if (missing.length > 0) await add(port, step, call, count, missing);
-  const wait = { kind: "children", name: step, until: NEVER } as const;
-  const recheck = async (): Promise<Reached> => {
-    const children = await port.steps.recheckChildren(step);
-    return children === undefined ? { wait, recheck } : outcomeOf(step, call, children);
+  run: HandlerRun,
+  call: Call,
+  given: ChildrenArguments,
+): Promise<void> {
+  const stored = run.journal.loaded.steps.get(call.key);
+  if (stored === undefined && call.entry.order === undefined) refusing(given.check);
+  const digest = digestOf(given);
+  const count = stored?.count ?? given.jobs.length;
+  // The result of a single child is known by its name, like that of a step.
+  const isCompared = given.returns !== "one" || run.port.settings.checkReplay;
+  const isBound = stored !== undefined || call.entry.order !== undefined;
+  const hasChanged = isCompared && isBound && (call.entry.digest ?? digest) !== digest;
+  if (hasChanged || count !== given.jobs?.length) return run.fail(changedList(call, given, count));
+  const outcome = () => outcomeOf(call.name, given, childrenOf(run, call));
+  if (call.entry.order !== undefined) return run.replay(call, outcome());
+  if (childrenOf(run, call).ended.size < count) refuseIfEnclosed(call, NEVER);
+  if (!isBound || call.entry.digest === undefined) {
+    call.update({ digest, since: stored?.since ?? call.entry.since });
+    run.journal.set(call.key, call.entry);
+  }
+  await retryChildren(run, call, given);
+  await addMissing(run, call, given);
+  const { ended } = childrenOf(run, call);
+  const end = ended.size === count ? lastOf(ended.values()) : undefined;
+  const onEnd = ({ at }: Moment) => {
+    const result = outcome();
+    run.record(
+      call,
+      { at: at || run.now(), threw: "error" in result ? "failure" : undefined },
+      result,
+    );
   };
-  return { wait, recheck };
+  run.wait({ call, kind: "children", until: NEVER, end, onEnd });
 }
 
-async function add(
-  port: AttemptPort,
-  step: string,
-  { queue: target, jobs: given, returns }: ChildrenCall,
-  count: number,
-  missing: readonly number[],
-): Promise<void> {
-  const what = `${returns === "one" ? "child" : "children"} ${JSON.stringify(step)}`;
-  if (given.length !== count) {
-    const advice = "compute the list in a step, so that it stays the same";
-    throw refused(
-      `${what}: there are ${given.length} jobs, but ${count} in an earlier run; ${advice}`,
-    );
+function childrenOf({ journal }: HandlerRun, { name }: Call): Children {
+  return journal.loaded.children.get(name) ?? { open: new Map(), ended: new Map() };
+}
+
+async function reload({ journal, port }: HandlerRun, { name }: Call): Promise<void> {
+  const children = await port.steps.readChildren(name);
+  if (children !== undefined) journal.loaded.children.set(name, children);
+}
+
+/** After a retry of the parent, runs the children again that had failed or were suspended. */
+async function retryChildren(run: HandlerRun, call: Call, given: ChildrenArguments): Promise<void> {
+  const { open, ended } = childrenOf(run, call);
+  const indexes: number[] = [];
+  for (const [index, { isSuspended }] of open) if (isSuspended) indexes.push(index);
+  for (const [index, { error, isRetried }] of ended)
+    if (error !== undefined && (isRetried || call.entry.isRetried)) indexes.push(index);
+  if (indexes.length === 0 && !call.entry.isRetried) return;
+  const children = prepare(
+    run,
+    call,
+    given,
+    indexes.sort((a, b) => a - b),
+  );
+  await run.admit(call);
+  await run.port.steps.addChildren({ ...children, areRetried: true });
+  call.update({ isRetried: undefined });
+  run.journal.set(call.key, call.entry);
+  await reload(run, call);
+}
+
+async function addMissing(run: HandlerRun, call: Call, given: ChildrenArguments): Promise<void> {
+  for (;;) {
+    const { open, ended } = childrenOf(run, call);
+    const missing = [...given.jobs.keys()].filter((index) => !open.has(index) && !ended.has(index));
+    if (missing.length === 0) return;
+    const children = prepare(run, call, given, missing);
+    await run.admit(call);
+    const left = await run.port.steps.addChildren(children);
+    if (left === 0) return;
+    const { min, max } = fullQueuePollMs;
+    const delayMs = Math.min(max, Math.max(min, Math.ceil((run.now() - call.entry.since!) / 4)));
+    const why = `queue ${JSON.stringify(children.queue)} is at its jobsMax, and has no room for ${left} of the children`;
+    await run.hold(call, { kind: "children", until: run.now() + delayMs, why });
+    await reload(run, call);
   }
-  const queue = typeof target === "string" ? target : target.name;
-  const rules = rulesOfQueues.get(Object(target)) ?? { check: undefined, defaults: undefined };
-  const now = Math.floor(dateMsOf(port.clock));
-  const jobs = missing.map((index) => {
-    const { data, delayMs, runAt, priority, group, attempts, backoff, timeoutMs } = given[index]!;
+}
+
+function prepare(
+  run: HandlerRun,
+  call: Call,
+  given: ChildrenArguments,
+  indexes: readonly number[],
+): NewChildren {
+  const { port } = run;
+  const what = titleOf(call, given);
+  const queue = queueOf(given);
+  const rules = rulesOfQueues.get(Object(given.queue)) ?? { check: undefined, defaults: undefined };
+  const now = run.now();
+  const jobs = indexes.map((index) => {
+    const { data, delayMs, runAt, priority, group, attempts, backoff, timeoutMs } =
+      given.jobs[index]!;
     const options = { delayMs, runAt, priority, group, attempts, backoff, timeoutMs } as JobOptions;
-    const where = returns === "one" ? what : `${what}: jobs[${index}]`;
+    const where = given.returns === "one" ? what : `${what}: jobs[${index}]`;
     if (queue === port.queue && group !== undefined && group === port.attempt.group)
       throw refused(`${where}: it would wait for its parent, which is in the same group`);
     return { index, job: refusing(() => prepareJob(data, options, rules, { where, now })) };
   });
-  await port.steps.addChildren({ step, queue, count, jobs });
+  return { step: call.name, queue, count: given.jobs.length, areRetried: false, jobs };
 }
 
-function outcomeOf(step: string, { returns }: ChildrenCall, { ended }: Children): Reached {
-  const results = Array.from({ length: ended.size }, (_, index) => ended.get(index)!);
-  const at = results.reduce((last, one) => Math.max(last, one.at), 0);
+function queueOf({ queue }: ChildrenArguments): string {
+  return typeof queue === "string" ? queue : queue.name;
+}
+
+function titleOf({ name }: Call, { returns }: ChildrenArguments): string {
+  return `${returns === "one" ? "child" : "children"} ${JSON.stringify(name)}`;
+}
+
+/** Returns `undefined` for a list that cannot be stored, which `prepare` refuses with the reason. */
+function digestOf({ jobs }: ChildrenArguments): string | undefined {
+  const hash = createHash("sha256");
+  try {
+    for (const { data } of jobs) hash.update(`${JSON.stringify(data)}\n`);
+  } catch {
+    return undefined;
+  }
+  return hash.digest("base64url").slice(0, 22);
+}
+
+function changedList(call: Call, given: ChildrenArguments, count: number): Error {
+  const how =
+    count === given.jobs?.length
+      ? "the data differs from that of an earlier run"
+      : `there are ${given.jobs?.length} jobs, but ${count} in an earlier run`;
+  const advice = "compute the list in a step, so that it stays the same";
+  return refused(`${titleOf(call, given)}: ${how}; ${advice}`);
+}
+
+function outcomeOf(step: string, { returns, jobs }: ChildrenArguments, { ended }: Children): Ended {
+  invariant(ended.size === jobs.length, `step ${step} has ${ended.size} of ${jobs.length} results`);
+  const results = Array.from(jobs.keys(), (index) => ended.get(index)!);
   const resultOf = ({ result }: ChildResult) =>
     result === undefined ? undefined : JSON.parse(result);
   if (returns === "settled") {
@@ -75,14 +169,9 @@ function outcomeOf(step: string, { returns }: ChildrenCall, { ended }: Children)
       if (one.error === undefined) return { status: "fulfilled", value: resultOf(one) };
       return { status: "rejected", reason: failedChild(one.id, one.error, step) };
     });
-    return { at, name: step, value: settled };
+    return { value: settled };
   }
   const failed = results.find(({ error }) => error !== undefined);
-  if (failed !== undefined)
-    return { at, name: step, error: failedChild(failed.id, failed.error!, step) };
-  return {
-    at,
-    name: step,
-    value: returns === "one" ? resultOf(results[0]!) : results.map(resultOf),
-  };
+  if (failed !== undefined) return { error: failedChild(failed.id, failed.error!, step) };
+  return { value: returns === "one" ? resultOf(results[0]!) : results.map(resultOf) };
 }

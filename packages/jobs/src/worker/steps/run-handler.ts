@@ -1,39 +1,110 @@
+import { Task } from "@d-engine/coordination/internal";
 import {
   checkChild,
   checkChildren,
   checkOnComplete,
+  checkSleep,
+  checkSleepUntil,
+  checkWaitOptions,
   isChildJob,
 } from "../../api/argument-checks.js";
-import type { Job, JobHandler } from "../../api/handler-types.js";
+import type { Job, JobHandler, WaitForOptions } from "../../api/handler-types.js";
+import { NEVER } from "../../store/job-record.js";
+import type { CallKind } from "../../store/journal-entry.js";
 import { storableJson } from "../../store/prepare-job.js";
-import type { AttemptPort } from "./attempt-port.js";
-import { JobSteps } from "./job-steps.js";
+import type { AttemptPort, Write } from "./attempt-port.js";
+import { type Call, type Ended, INSIDE_STEP } from "./call.js";
+import { reachChildren } from "./children.js";
+import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.js";
+import { reachStep, type StepArguments } from "./run-step.js";
+import { reachWait } from "./wait-calls.js";
 
 const progressBytesMax = 4_096;
 
-/** Calls a handler with its `job`, and resolves to its result. It never settles once the job is parked. */
-export async function runHandler<Data>(
+/** Calls a handler with its `job`, and resolves to its result. It never settles once the job is paused. */
+export function runHandler<Data>(
   port: AttemptPort<Data>,
   handler: JobHandler<Data, unknown>,
 ): Promise<unknown> {
-  const run: Run = { steps: undefined };
-  try {
-    return await handler(jobOf(port, run));
-  } finally {
-    if (run.steps !== undefined) await run.steps.end();
+  return new Promise((resolve, reject) => {
+    const finish = (end: Ended) => ("error" in end ? reject(end.error) : resolve(end.value));
+    new Invocation(port, handler, finish, undefined).start();
+  });
+}
+
+/** One call of the handler. Most jobs have no steps, so its `HandlerRun` is made on first use. */
+class Invocation<Data> implements RunSetup {
+  readonly port: AttemptPort<Data>;
+  readonly task = new Task();
+  readonly memory: RunMemory | undefined;
+  readonly startedMs: number;
+  readonly finish: (outcome: Ended) => void;
+  isStarting = true;
+  readonly #handler: JobHandler<Data, unknown>;
+  #run: HandlerRun | undefined;
+  #isReplaced = false;
+
+  constructor(
+    port: AttemptPort<Data>,
+    handler: JobHandler<Data, unknown>,
+    finish: (outcome: Ended) => void,
+    memory: RunMemory | undefined,
+  ) {
+    this.port = port;
+    this.#handler = handler;
+    this.finish = finish;
+    this.memory = memory;
+    this.startedMs = port.clock.nowMs();
+  }
+
+  start(): void {
+    const { port, task } = this;
+    if (port.settings.checkReplay) this.#run = new HandlerRun(this);
+    port
+      .inContext(() => task.frame(this.#handler, jobOf(this)))
+      .then(
+        (value) => this.#end({ value }),
+        (error: unknown) => this.#end({ error }),
+      );
+    this.isStarting = false;
+  }
+
+  restart(memory: RunMemory): void {
+    this.#isReplaced = true;
+    new Invocation(this.port, this.#handler, this.finish, memory).start();
+  }
+
+  begin<Given>(
+    kind: CallKind,
+    name: string,
+    reach: (run: HandlerRun, call: Call, given: Given) => Promise<void> | void,
+    given: Given,
+  ): Promise<never> {
+    this.#run ??= new HandlerRun(this);
+    const run = this.#run;
+    return run.begin(kind, name, (call) => reach(run, call, given));
+  }
+
+  addWrite(write: Write): void {
+    // A stored step is skipped, and so is any such call inside it.
+    if (this.#run?.working && this.task.enclosingFrame(true) === INSIDE_STEP) {
+      const why = "its writes are lost if the step is stored and the handler runs again";
+      this.port.warn(
+        `job.onComplete was called during a step, and ${why}; use the step's onComplete option`,
+      );
+    }
+    this.port.addWrite((tx) => this.#isReplaced || write(tx));
+  }
+
+  #end(outcome: Ended): void {
+    if (this.#run === undefined) this.finish(outcome);
+    else this.#run.end(outcome);
+    this.task.end();
   }
 }
 
-/** Most jobs have no steps, so these are made on first use. */
-interface Run {
-  steps: JobSteps | undefined;
-}
-
-function jobOf<Data>(port: AttemptPort<Data>, run: Run): Job<Data> {
-  const steps = (): JobSteps => {
-    run.steps ??= new JobSteps(port);
-    return run.steps;
-  };
+function jobOf<Data>(run: Invocation<Data>): Job<Data> {
+  const { port } = run;
   const { id, data, group, attempt, attemptsMax } = port.attempt;
   return {
     id,
@@ -47,32 +118,46 @@ function jobOf<Data>(port: AttemptPort<Data>, run: Run): Job<Data> {
     },
     onComplete(write) {
       checkOnComplete({ write });
-      run.steps?.checkOutsideSteps();
-      port.addWrite(write);
+      run.addWrite(write);
     },
     progress(value) {
       port.report(storableJson(value ?? null, "progress: the value", progressBytesMax));
     },
-    step(name, work, options) {
-      return steps().step(name, work, options);
-    },
-    sleep(name, delayMs) {
-      return steps().sleep(name, delayMs);
-    },
-    waitFor(name, options) {
-      return steps().waitFor(name, options);
-    },
+    step: (name: string, work: unknown, options?: unknown) =>
+      run.begin("step", name, reachStep, { work, options } as StepArguments),
+    sleep: (name, delayMs) =>
+      run.begin("sleep", name, reachWait, (now: number) => {
+        checkSleep({ delayMs });
+        return now + delayMs;
+      }),
+    sleepUntil: (name, date) =>
+      run.begin("sleep", name, reachWait, () => {
+        checkSleepUntil({ date });
+        return new Date(date).getTime();
+      }),
+    waitFor: (name, options) => run.begin("signal", name, reachWait, timeout("waitFor", options)),
+    receive: (name, options) => run.begin("message", name, reachWait, timeout("receive", options)),
     child(name, queue, data, options) {
       const check = () => checkChild({ name, queue, options });
-      return steps().children(name, check, { queue, jobs: [{ ...options, data }], returns: "one" });
+      const jobs = [{ ...options, data }];
+      return run.begin("children", name, reachChildren, { queue, jobs, returns: "one", check });
     },
-    children(name, queue, jobs, options) {
+    children(name, queue, given, options) {
+      // The handler may change its list while the children run.
+      const jobs = Array.isArray(given) ? [...given] : given;
       const check = () => {
         checkChildren({ name, queue, jobs, options });
         for (let at = 0; at < jobs.length; at++) isChildJob(jobs[at], "children", `jobs[${at}]`);
       };
       const returns = options?.allSettled ? "settled" : "all";
-      return steps().children<never>(name, check, { queue, jobs, returns });
+      return run.begin("children", name, reachChildren, { queue, jobs, returns, check });
     },
+  };
+}
+
+function timeout(call: string, options: WaitForOptions | undefined): (now: number) => number {
+  return (now) => {
+    checkWaitOptions(call, options);
+    return now + (options?.timeoutMs ?? NEVER);
   };
 }

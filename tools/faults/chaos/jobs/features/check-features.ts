@@ -146,20 +146,14 @@ function* checkRetryTimes({ journal, store }: Evidence): Generator<Finding> {
   }
 }
 
-/** Only a retry of the parent adds a child again, and only one whose result the parent lacks. */
+/** A child keeps its id, even through a retry of its parent. */
 function* checkChildren({ store }: Evidence): Generator<Finding> {
   for (const [name, lives] of childrenByName(store)) {
     const parent = store.lives.get(scriptAt(lives[0]!).parentId!)!;
-    for (const [at, { addedAt }] of lives.entries()) {
-      if (!parent.claims.some((claim) => holds(claim, addedAt)))
-        yield ["child", `${name} was added at ${addedAt}, when its parent was not running`];
-      const before = lives[at - 1];
-      if (before === undefined) continue;
-      const parentEnd = parent.ends.find(({ revision }) => revision > before.addedAt);
-      const [end] = before.ends;
-      const wasRetried = parentEnd !== undefined && parentEnd.revision < addedAt;
-      if (!wasRetried || (end?.record?.state === "completed" && end.revision < parentEnd.revision))
-        yield ["child", `${name} was added at ${before.addedAt} and at ${addedAt}`];
+    if (lives.length > 1) yield ["child", `${name} was added as ${lives.map(({ id }) => id)}`];
+    for (const { revision } of lives[0]!.data) {
+      if (!parent.claims.some((claim) => holds(claim, revision)))
+        yield ["child", `${name} was added at ${revision}, when its parent was not running`];
     }
   }
 }
@@ -171,9 +165,12 @@ function* checkChildResults({ journal, store }: Evidence): Generator<Finding> {
     const step = key.slice(got!.id.length + 1);
     for (const [index, mark] of [...(got!.value ?? "")].entries()) {
       const name = childName(got!.id, step, index);
-      const end = children.get(name)?.at(-1)?.ends[0];
-      const due = end && (end.record?.state === "completed" ? "+" : "-");
-      if (mark !== due) yield ["child", `the parent of ${name} got "${mark}" instead of "${due}"`];
+      // A later end of the child counts only after a retry of its parent.
+      const ends = children.get(name)?.[0]?.ends ?? [];
+      const wasRetried = store.lives.get(got!.id)!.revivals.some((one) => one < got!.token);
+      const due = ends.slice(0, wasRetried ? undefined : 1).map(markOf);
+      if (!due.includes(mark))
+        yield ["child", `the parent of ${name} got "${mark}" instead of "${due}"`];
     }
   }
 }
@@ -253,6 +250,10 @@ function* checkEnd(life: Life, { journal, store, isDrained }: Evidence): Generat
     if (end !== last || end.record!.result !== resultJson(script))
       yield ["result", `${job} completed at ${end.revision} with ${end.record!.result}`];
   }
+}
+
+function markOf({ record }: Life["ends"][number]): string {
+  return record?.state === "completed" ? "+" : "-";
 }
 
 function childrenByName({ lives }: StoreHistory): Map<string, Life[]> {

@@ -42,7 +42,7 @@ export type Operation = { readonly name: string } & (
 
 /** The data of a job, which says all that its handler does. */
 export interface Script {
-  /** Unique, except for a child that is added again. */
+  /** Unique. */
   readonly name: string;
   readonly parentId?: string;
   readonly dedupe?: string;

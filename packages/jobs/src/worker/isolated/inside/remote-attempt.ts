@@ -1,9 +1,20 @@
 import { LazySignal } from "@d-engine/coordination/internal";
 import { type Clock, EngineError } from "@d-engine/core";
 import type { JobAttempt, JobHandler } from "../../../api/handler-types.js";
-import type { OpenWait } from "../../../store/outcome.js";
+import type { JobContexts } from "../../../api/trace-context.js";
+import type { EarlyPause } from "../../../store/job-record.js";
+import type { Pause } from "../../../store/outcome.js";
 import { resultJson } from "../../result-json.js";
-import type { AttemptPort, DoneStep, StepStore, Write } from "../../steps/attempt-port.js";
+import type {
+  AttemptPort,
+  DoneStep,
+  Notices,
+  RunTerms,
+  StepSettings,
+  StepStore,
+  Write,
+} from "../../steps/attempt-port.js";
+import { pausedError } from "../../steps/call.js";
 import { runHandler } from "../../steps/run-handler.js";
 import type { Peer } from "../peer.js";
 import {
@@ -23,15 +34,21 @@ export interface RunnerPorts {
   /** Shows the worker's date. */
   readonly clock: Clock;
   readonly isBacklogged: () => boolean;
+  readonly contexts: JobContexts;
 }
 
 /** Stands in for the worker's `RunningJob` inside a runner. */
 export class RemoteAttempt implements AttemptPort {
-  readonly attempt: JobAttempt<unknown>;
+  attempt: JobAttempt<unknown>;
   readonly token: number;
   readonly queue: string;
   readonly clock: Clock;
   readonly steps: StepStore;
+  readonly settings: StepSettings;
+  readonly terms: RunTerms;
+  readonly inContext: AttemptPort["inContext"];
+  notices: Notices;
+  onNotice: (() => void) | undefined;
   isOver = false;
   readonly #number: number;
   readonly #peer: Peer<WorkerCalls>;
@@ -43,10 +60,14 @@ export class RemoteAttempt implements AttemptPort {
   #lastWrite = COMPLETION_WRITE;
   #onParked: ((end: HandlerEnd) => void) | undefined;
 
-  constructor(start: AttemptStart, { peer, clock, isBacklogged }: RunnerPorts) {
+  constructor(start: AttemptStart, { peer, clock, isBacklogged, contexts }: RunnerPorts) {
     this.attempt = start.attempt;
     this.token = start.token;
     this.queue = start.queue;
+    this.settings = start.settings;
+    this.terms = start.terms;
+    this.notices = start.notices;
+    this.inContext = (run) => contexts(start.trace, run);
     this.clock = clock;
     this.#number = start.number;
     this.#peer = peer;
@@ -58,9 +79,11 @@ export class RemoteAttempt implements AttemptPort {
     this.steps = {
       load: () => call("load"),
       save: (step, write) => this.#save(step, write),
-      recheck: (wait) => call("recheck", wait),
+      write: (entries) => call("write", entries),
+      check: (request) => call("check", request),
       addChildren: (children) => call("addChildren", children),
-      recheckChildren: (step) => call("recheckChildren", step),
+      readChildren: (step) => call("readChildren", step),
+      pauseQueue: (until) => call("pauseQueue", until),
     };
   }
 
@@ -104,11 +127,20 @@ export class RemoteAttempt implements AttemptPort {
     if (!this.isOver) this.#progress.report(json);
   }
 
-  park(waits: readonly OpenWait[]): void {
+  park(pause: Pause): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#onParked?.({ kind: "parked", waits });
-    this.#signal.abort(() => new EngineError("LOCK_LOST", "the job has given up its slot to wait"));
+    this.#onParked?.({ kind: "parked", pause });
+    if (!pause.keepsSignal) this.#signal.abort(pausedError);
+  }
+
+  async resetData(): Promise<void> {
+    this.attempt = await this.#peer.call("describe", this.#number);
+  }
+
+  resume(earlyPause: EarlyPause): void {
+    this.#signal.abort(pausedError);
+    this.#peer.notify("resume", { id: this.attempt.id, token: this.token }, earlyPause);
   }
 
   warn(message: string): void {

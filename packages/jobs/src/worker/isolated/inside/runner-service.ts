@@ -1,7 +1,8 @@
 import { systemClock } from "@d-engine/client/internal";
 import { type Clock, realTime } from "@d-engine/core";
 import type { JobHandler } from "../../../api/handler-types.js";
-import { tracer } from "../../../api/trace-context.js";
+import { jobContexts } from "../../../api/trace-context.js";
+import type { Notices } from "../../steps/attempt-port.js";
 import { type PackedError, packError, unpackError } from "../packed-errors.js";
 import { Peer } from "../peer.js";
 import type { AttemptStart, HandlerEnd, RunnerCalls, TxChange, WorkerCalls } from "../protocol.js";
@@ -14,7 +15,6 @@ type Import = (url: string) => Promise<{ readonly default?: unknown }>;
 export class RunnerService implements RunnerCalls {
   readonly #ports: RunnerPorts;
   readonly #import: Import;
-  readonly #inTrace = tracer();
   #handler: JobHandler<unknown, unknown> | undefined;
   #attempt: RemoteAttempt | undefined;
   #running: Promise<unknown> | undefined;
@@ -23,7 +23,7 @@ export class RunnerService implements RunnerCalls {
   constructor(link: WorkerLink, importModule: Import) {
     const peer = new Peer<WorkerCalls>((dEngineMessage) => link.send({ dEngineMessage }), this);
     const clock: Clock = { ...systemClock, dateShiftMs: () => this.#dateShiftMs };
-    this.#ports = { peer, clock, isBacklogged: link.isBacklogged };
+    this.#ports = { peer, clock, isBacklogged: link.isBacklogged, contexts: jobContexts() };
     this.#import = importModule;
     link.listen(({ message, dateShiftMs }) => {
       this.#dateShiftMs = dateShiftMs;
@@ -44,7 +44,7 @@ export class RunnerService implements RunnerCalls {
 
   run(start: AttemptStart): Promise<HandlerEnd> {
     const attempt = new RemoteAttempt(start, this.#ports);
-    const running = this.#inTrace(start.trace, () => attempt.run(this.#handler!));
+    const running = attempt.run(this.#handler!);
     this.#attempt = attempt;
     this.#running = running;
     return running;
@@ -52,6 +52,11 @@ export class RunnerService implements RunnerCalls {
 
   write(attempt: number, write: number, tx: number): Promise<TxChange[]> {
     return this.#attempt!.write(attempt, write, tx);
+  }
+
+  notice(notices: Notices): void {
+    this.#attempt!.notices = notices;
+    this.#attempt!.onNotice?.();
   }
 
   async end(reason: PackedError): Promise<void> {

@@ -1,0 +1,128 @@
+import { sortable } from "../core/sortable.js";
+import type { ChildResult, OpenChild } from "./family.js";
+import type { JobChanges } from "./job-changes.js";
+import { changed, EXTENDED, type JobRecord, type StoredJob } from "./job-record.js";
+import { RESULT_BYTES_MAX, type StoredStep } from "./journal-entry.js";
+import type { PreparedJob } from "./prepare-job.js";
+import type { QueueChange } from "./queue-change.js";
+import { planRewind } from "./rewind.js";
+
+/** Some of the `count` children of a step. */
+export interface NewChildren {
+  readonly step: string;
+  readonly queue: string;
+  readonly count: number;
+  /** Whether these children were added before, and have failed or were suspended. */
+  readonly areRetried: boolean;
+  readonly jobs: readonly { readonly index: number; readonly job: PreparedJob }[];
+}
+
+/** The transaction's parts for the parent's queue and for the children's. */
+interface Family {
+  readonly ofParent: QueueChange;
+  readonly ofChildren: QueueChange;
+}
+
+/** The results of the children of one step. */
+const childResultsBytesMax = 32 * 1_048_576;
+
+/**
+ * Adds all the children, or runs them again. If their queue has no room for all, it adds none, and
+ * returns how many would fit. It is safe to repeat.
+ */
+export async function addChildren(
+  changes: JobChanges,
+  ofParent: QueueChange,
+  job: StoredJob,
+  { step, queue, count, areRetried, jobs }: NewChildren,
+): Promise<number | undefined> {
+  const { store, draft } = ofParent;
+  const { id, record } = job;
+  const ofChildren = changes.of(store.sibling(queue));
+  const brood = record.brood ?? ofParent.order();
+  if (record.brood === undefined) await ofParent.extend(job, { brood });
+  const resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(childResultsBytesMax / count));
+  const linked = jobs.map(({ index, job: one }) => {
+    const parent = { queue: store.name, id, brood, step, index, resultBytesMax };
+    return { ...one, record: changed(one.record, { version: EXTENDED, parent }) };
+  });
+  const key = store.keys.step(id, `children/${step}`);
+  const [stored] = await Promise.all([ofParent.value<StoredStep>(key), ofChildren.basis()]);
+  if (stored === undefined) draft.put(key, JSON.stringify({ since: store.now(), count, queue }));
+  if (areRetried) {
+    await Promise.all(linked.map((child) => retryChild({ ofParent, ofChildren }, child)));
+    return undefined;
+  }
+  // An earlier try may have committed without a response.
+  const first = await readChild(ofParent, linked[0]!.record);
+  if ((first.open ?? first.ended) !== undefined) return undefined;
+  // If the queue is full of waiting parents, only their children can drain it.
+  const mayOverflow =
+    (queue === store.name || queue === record.parent?.queue) &&
+    (await store.read({ prefix: store.keys.children(brood, step) }, { countOnly: true })).count < 1;
+  const room = await takeRoom(ofChildren, jobs.length, Number(mayOverflow));
+  if (room < jobs.length) return room;
+  for (const { record: own, json } of linked) {
+    const child: OpenChild = { queue, id: ofChildren.insert(undefined, own, json) };
+    draft.put(keysOf(ofParent, own).openKey, JSON.stringify(child));
+  }
+  return undefined;
+}
+
+/** Returns how many jobs fit. If `wanted` do, the commit checks that. `granted` fit in any case. */
+async function takeRoom(change: QueueChange, wanted: number, granted: number): Promise<number> {
+  const { jobsMax } = change.known.config;
+  const open = { prefix: change.store.keys.open };
+  const room = jobsMax - (await change.store.read(open, { countOnly: true })).count;
+  if (room >= wanted) change.draft.require({ key: open, count: { less: jobsMax - wanted + 1 } });
+  return Math.max(room, granted);
+}
+
+function keysOf({ store: { keys } }: QueueChange, child: JobRecord) {
+  const { id, brood, step, index } = child.parent!;
+  const place = sortable(index);
+  return { openKey: keys.children(brood, step) + place, endedKey: keys.results(id, step) + place };
+}
+
+async function readChild(ofParent: QueueChange, child: JobRecord) {
+  const { openKey, endedKey } = keysOf(ofParent, child);
+  const [open, ended] = await Promise.all([
+    ofParent.value<OpenChild>(openKey),
+    ofParent.value<ChildResult>(endedKey),
+  ]);
+  return { open, ended, openKey, endedKey };
+}
+
+/** Lets a child continue with its id and its journal (rule: identity-lasts). */
+async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob): Promise<void> {
+  const { draft } = ofParent;
+  const parent = child.record.parent!;
+  const { open, ended, openKey, endedKey } = await readChild(ofParent, child.record);
+  if (!open?.isSuspended && ended?.error === undefined) return;
+  const { id } = (open ?? ended)!;
+  const job = await ofChildren.load(id);
+  const completed = job?.record.state === "completed" ? job.record : undefined;
+  // Running it again would repeat its effects.
+  if (completed?.isResultDropped) return;
+  const success = completed ?? ended?.retried;
+  if (success !== undefined) {
+    const at = ofParent.store.now();
+    const result: ChildResult = { id, brood: parent.brood, at, result: success.result };
+    draft.delete(openKey);
+    return draft.put(endedKey, JSON.stringify(result));
+  }
+  if (job === undefined || job.record.state === "failed") {
+    const record = job?.record ?? changed(child.record, { brood: open?.brood });
+    if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
+    const rewind = await planRewind(ofChildren, { id, record });
+    // The child has undone its work, so its failure stands until it is retried from a step.
+    if (rewind instanceof Error) return;
+    rewind();
+    if (job === undefined) ofChildren.insert(id, record, child.json);
+    else ofChildren.revive(job, { parent });
+  } else if (job.claim?.entry.afterCancel === "suspend") {
+    ofChildren.markActive({ ...job, claim: job.claim }, { afterCancel: "restart" });
+  } else await ofChildren.extend(job, { parent });
+  draft.delete(endedKey);
+  draft.put(openKey, JSON.stringify({ queue: ofChildren.store.name, id } satisfies OpenChild));
+}

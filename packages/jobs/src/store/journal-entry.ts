@@ -1,0 +1,112 @@
+/*
+ * The journal of a job, under `step/ID/`:
+ *
+ *   cancel          the time of a graceful cancellation
+ *   log/KIND/NAME   a `JournalEntry`, which only the job's worker and `retry` write
+ *   mail/INDEX      a message; see mailbox.ts
+ *   own/KIND/NAME   a `StoredStep`: what has happened, whether or not the handler has seen it
+ *   result/…        the results of children; see family.ts
+ *
+ * A step that has succeeded has its entry inside its `StoredStep`, so that it costs one put. That entry
+ * overrides the one under `log/`. The failure of a step without `attempts` is `log/failure/N/NAME`,
+ * because the handler may use the name again.
+ *
+ * 0.4.0 wrote only `own/` and `result/`. A run gives those outcomes their entries as it reaches them.
+ */
+
+/** The most steps of a job, and the most signals or messages that it can be sent. */
+export const STEPS_MAX = 1_000;
+
+/** The JSON of a result, a signal or a message. With its envelope it fits in a default value. */
+export const RESULT_BYTES_MAX = 1_000_000;
+
+export type CallKind = "step" | "sleep" | "signal" | "message" | "children";
+
+/** The value of a key under `own/` or `mail/`. */
+export interface StoredStep {
+  /** When a step, signal or message got its value, or a wait for a signal timed out. */
+  readonly at?: number;
+  readonly result?: unknown;
+  /** The deadline of a wait that the handler has reached. */
+  readonly until?: number;
+  /** Written by 0.4.0: a time at which a signal had not come. The signal must count as later. */
+  readonly openAt?: number;
+  /** When the handler reached the step. */
+  readonly since?: number | undefined;
+  /** The number of children, and their queue. */
+  readonly count?: number;
+  readonly queue?: string;
+}
+
+/** What a step's function has thrown: an error, or another value. */
+export type StoredError =
+  | {
+      readonly name: string;
+      readonly message: string;
+      readonly stack?: string | undefined;
+      readonly fields?: object | undefined;
+      readonly cause?: StoredError | undefined;
+    }
+  | { readonly value?: unknown };
+
+/** One call of the handler, such as a step or a sleep. */
+export interface JournalEntry {
+  /** The position of the outcome in the journal, from 1. There may be gaps. Unset while the call is open. */
+  readonly order?: number | undefined;
+  /** The `order` of the last outcome before the call, or 0. Unset if `retry` has forgotten the call. */
+  readonly after?: number | undefined;
+  /** Set if the handler did other asynchronous work before the call: about how long that took. */
+  readonly lagMs?: number | undefined;
+  /** Whether other calls were open at the same time. */
+  readonly isConcurrent?: true | undefined;
+  /** Whether a deploy has put the call ahead of stored ones. */
+  readonly isInserted?: true | undefined;
+  /** Whether a step's function made the call, so that a replay does not. */
+  readonly isNested?: true | undefined;
+  /** When the call began and ended. */
+  readonly since?: number | undefined;
+  readonly at?: number | undefined;
+  /** The deadline of a wait, or the end of a step's backoff. */
+  readonly until?: number | undefined;
+  /** The number of a step's attempts that have failed, and the last error. */
+  readonly failures?: number | undefined;
+  readonly error?: StoredError | undefined;
+  /** Set if the outcome is an exception. */
+  readonly threw?: "failure" | "cancellation" | undefined;
+  /** The `order` of a failure that was cleared because it left the handler. */
+  readonly clearedOrder?: number | undefined;
+  /** How often `retry` has forgotten a success of the step. It is part of the idempotency key. */
+  readonly generation?: number | undefined;
+  /** The index of the message that the call has received. */
+  readonly message?: number | undefined;
+  /** A hash of the data of children. */
+  readonly digest?: string | undefined;
+  /** Whether the children that have failed are to run again. */
+  readonly isRetried?: true | undefined;
+}
+
+/** Sets or deletes the entry `KIND/NAME`. The value is JSON. */
+export type EntryWrite = readonly [key: string, value: string | undefined];
+
+/** Returns a `StoredStep` as JSON. `result` is JSON already. */
+export function finishedStep(fields: JournalEntry, result: string | undefined): string {
+  const json = JSON.stringify(fields);
+  return result === undefined ? json : `${json.slice(0, -1)},"result":${result}}`;
+}
+
+/** The key of the failure of a step without `attempts`. `use` counts the earlier uses of its name. */
+export function failureKey(name: string, use: number): string {
+  return `failure/${use}/${name}`;
+}
+
+export function parseEntryKey(key: string): { kind: CallKind | "failure"; name: string } {
+  const slash = key.indexOf("/");
+  const kind = key.slice(0, slash) as CallKind | "failure";
+  return { kind, name: key.slice((kind === "failure" ? key.indexOf("/", slash + 1) : slash) + 1) };
+}
+
+/** Returns an entry without its outcome and its times, for a call that is to run again. */
+export function reopened(entry: JournalEntry): JournalEntry {
+  const { after, lagMs, isConcurrent, isInserted, isNested, generation, digest } = entry;
+  return { after, lagMs, isConcurrent, isInserted, isNested, generation, digest };
+}

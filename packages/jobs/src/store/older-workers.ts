@@ -1,0 +1,25 @@
+import { EngineError } from "@d-engine/core";
+import type { WorkerCard } from "../core/presence.js";
+import type { QueueReader } from "./draft.js";
+import { parse, type StoredJob } from "./job-record.js";
+
+/**
+ * Whether the value of a worker's key is that of 0.4.0, which runs jobs with steps but ignores their
+ * journals. Workers of 0.3.0 have an empty value, and do not see such jobs.
+ */
+export function ignoresJournals(card: Uint8Array): boolean {
+  return card.length > 0 && !parse<WorkerCard>(card).readsJournals;
+}
+
+/** @throws EngineError `VERSION_MISMATCH` if a worker that does not support `call` could run the job */
+export async function refuseOlderWorkers(
+  store: QueueReader,
+  { claim }: StoredJob,
+  call: string,
+): Promise<void> {
+  const { entries } = await store.read({ prefix: store.keys.workers });
+  const isRunByOlder = claim !== undefined && claim.entry.knows === undefined;
+  if (!isRunByOlder && !entries.some(({ value }) => ignoresJournals(value))) return;
+  const what = `queue ${JSON.stringify(store.name)} has a worker older than 0.5.0, which does not support this call`;
+  throw new EngineError("VERSION_MISMATCH", `${call}: ${what}; upgrade or stop that worker`);
+}

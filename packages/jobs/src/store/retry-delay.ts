@@ -1,0 +1,18 @@
+import { spread } from "@d-engine/coordination/internal";
+import { backoffMs } from "@d-engine/core";
+import type { JobRecord } from "./job-record.js";
+
+const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
+
+/** Returns the delay after the last of `failures` attempts at a job or step. `name` seeds the jitter. */
+export function retryDelayMs(
+  backoff: JobRecord["backoff"],
+  failures: number,
+  name: string,
+): number {
+  if (typeof backoff?.fixedMs === "number") return backoff.fixedMs;
+  const firstMs = backoff?.firstMs ?? defaultBackoff.firstMs;
+  const maxMs = backoff?.maxMs ?? Math.max(firstMs, defaultBackoff.maxMs);
+  const seed = [...name].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e6, 0);
+  return backoffMs({ firstMs, maxMs }, Math.min(failures - 1, 64), spread(seed));
+}

@@ -1,0 +1,137 @@
+/* What `retry` does to the journal of a failed job. */
+import { EngineError } from "@d-engine/core";
+import { sortable } from "../core/sortable.js";
+import { markOrphans } from "./family.js";
+import type { StoredJob } from "./job-record.js";
+import { type JournalEntry, parseEntryKey, reopened } from "./journal-entry.js";
+import type { QueueChange } from "./queue-change.js";
+import { type Children, type LoadedJournal, type LoadedStep, readJournal } from "./read-journal.js";
+
+/** A call that the handler has made. Those of 0.4.0 have an empty entry. */
+interface PastCall extends ReturnType<typeof parseEntryKey> {
+  readonly key: string;
+  readonly entry: JournalEntry;
+  readonly stored: LoadedStep | undefined;
+  readonly children: Children | undefined;
+}
+
+/**
+ * Plans the changes to the journal, and returns a function that adds them to the transaction. Returns
+ * an error instead if the job must not be retried in this way. The journal of a job that is not
+ * active stays the same, so the caller only needs to make the commit depend on the job.
+ */
+export async function planRewind(
+  change: QueueChange,
+  job: StoredJob,
+  fromStep?: string,
+): Promise<(() => void) | EngineError> {
+  const { keys } = change.store;
+  const journal = await readJournal(change.store, job);
+  const calls = callsOf(journal);
+  const named = calls.filter(({ name }) => name === (fromStep ?? job.record.failedStep));
+  const later = calls.filter((call) => named.some((one) => isLater(call, one)));
+  const refusal =
+    fromStep === undefined
+      ? refuseUndone(job.id, named, later)
+      : refuseUnknown(job.id, fromStep, calls);
+  if (refusal !== undefined) return refusal;
+  const forgotten = new Set(fromStep === undefined ? [] : [...named, ...later]);
+  // Children that have failed keep their identity, as a failed step keeps its idempotency key.
+  for (const call of named) if (hasFailedChild(call)) forgotten.delete(call);
+  return () => {
+    for (const call of calls) {
+      const isNamed = named.includes(call);
+      if (forgotten.has(call)) forget(change, job, call, isNamed);
+      // The handler has not acted on a failure that no call has followed.
+      else if (hasFailed(call) && (isNamed || !calls.some((other) => isLater(other, call)))) {
+        const isRetried = call.kind === "children" || undefined;
+        const entry: JournalEntry = { ...reopened(call.entry), isRetried };
+        change.draft.put(keys.entry(job.id, call.key), JSON.stringify(entry));
+      }
+    }
+    if (journal.cancellation !== undefined) change.draft.delete(keys.cancellation(job.id));
+    if (job.record.brood !== undefined) change.draft.delete(keys.orphans + job.record.brood);
+  };
+}
+
+function callsOf({ entries, steps, children }: LoadedJournal): PastCall[] {
+  return [...new Set([...entries.keys(), ...steps.keys()])].map((key) => {
+    const { kind, name } = parseEntryKey(key);
+    const own = kind === "children" ? children.get(name) : undefined;
+    return {
+      key,
+      kind,
+      name,
+      entry: entries.get(key) ?? {},
+      stored: steps.get(key),
+      children: own,
+    };
+  });
+}
+
+/** Whether the handler made `call` after it had got the outcome of `first`. */
+function isLater(call: PastCall, first: PastCall): boolean {
+  if (call === first) return false;
+  const { after, order, clearedOrder, isInserted } = first.entry;
+  if (after !== undefined && call.entry.after !== undefined) {
+    const position = isInserted && !call.entry.isInserted ? after : (order ?? clearedOrder);
+    return position !== undefined && call.entry.after >= position;
+  }
+  // Calls of 0.4.0 have only times and revisions.
+  if (first.stored === undefined || call.stored?.since === undefined) return false;
+  let { at = first.stored.until ?? 0, revision } = first.stored;
+  for (const child of first.children?.ended.values() ?? [])
+    [at, revision] = [Math.max(at, child.at), Math.max(revision, child.revision)];
+  return call.stored.since >= at && call.stored.revision > revision;
+}
+
+function hasFailedChild({ children }: PastCall): boolean {
+  return [...(children?.ended.values() ?? [])].some(({ error }) => error !== undefined);
+}
+
+function hasFailed(call: PastCall): boolean {
+  const { order, threw, failures } = call.entry;
+  if (order !== undefined) return threw === "failure" && call.kind !== "failure";
+  return failures !== undefined || hasFailedChild(call);
+}
+
+function refuseUndone(id: string, named: PastCall[], later: PastCall[]): EngineError | undefined {
+  const failed = named.find(({ entry }) => entry.threw === "failure");
+  const next = later.find(({ kind }) => ["step", "failure", "children"].includes(kind));
+  if (failed === undefined || next === undefined) return undefined;
+  return new EngineError(
+    "INVALID_REQUEST",
+    `retry: job ${JSON.stringify(id)} ran step ${JSON.stringify(next.name)} after step ${JSON.stringify(failed.name)} ` +
+      "had failed, which may have undone earlier steps; choose the step to start from with fromStep or --from-step",
+  );
+}
+
+function refuseUnknown(id: string, step: string, calls: PastCall[]): EngineError | undefined {
+  // If the first step has failed, nothing may be stored.
+  const isEmpty = calls.every(({ entry, stored }) => (entry.after ?? stored?.since) === undefined);
+  if (isEmpty || calls.some(({ name }) => name === step)) return undefined;
+  const message = `retry: job ${JSON.stringify(id)} has no step ${JSON.stringify(step)}; inspect the job to see its steps`;
+  return new EngineError("INVALID_REQUEST", message);
+}
+
+function forget(change: QueueChange, job: StoredJob, call: PastCall, isNamed: boolean): void {
+  const { store, draft } = change;
+  const { key, kind, entry, stored } = call;
+  const generation = (entry.generation ?? 0) + Number(stored !== undefined);
+  if (kind === "step" && generation > 0)
+    draft.put(store.keys.entry(job.id, key), JSON.stringify({ generation }));
+  else draft.delete(store.keys.entry(job.id, key));
+  // The sender of a later signal has no reason to send it again.
+  const isKept = kind === "signal" && stored?.result !== undefined && !isNamed;
+  if (stored !== undefined && !isKept) draft.delete(store.keys.step(job.id, key));
+  if (call.children === undefined) return;
+  draft.clear(store.keys.results(job.id, call.name));
+  if (call.children.open.size === 0) return;
+  // The new children need these keys, so the old ones move to a brood without a parent.
+  const [old, brood] = [store.keys.children(job.record.brood!, call.name), change.order()];
+  draft.require({ key: { prefix: old }, count: call.children.open.size });
+  draft.clear(old);
+  for (const [index, child] of call.children.open)
+    draft.put(store.keys.children(brood, call.name) + sortable(index), JSON.stringify(child));
+  markOrphans(change, brood, true);
+}

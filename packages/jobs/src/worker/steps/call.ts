@@ -1,0 +1,69 @@
+import { EngineError } from "@d-engine/core";
+import { asPermanent } from "../../api/job-errors.js";
+import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
+import { Awaited } from "./awaited.js";
+
+/** What a call or a handler returns or throws. */
+export type Ended = { readonly value: unknown } | { readonly error: unknown };
+
+export const INSIDE_STEP = "a step";
+
+/** One call of `step`, `sleep`, `waitFor`, `receive` or `children`, in one run of a handler. */
+export class Call {
+  readonly kind: CallKind;
+  readonly name: string;
+  readonly promise: Awaited<unknown>;
+  /** The key of its entry. Empty until the journal is loaded. */
+  key = "";
+  entry: JournalEntry;
+  /** Whether an earlier run has stored the entry. */
+  isKnown = false;
+  /** Whether this run has given the call its order. */
+  isFresh = false;
+  /** The lock, transaction or step that waits for the call. The job cannot pause meanwhile. */
+  enclosure: string | undefined;
+  /** Set once the handler may get it. */
+  outcome: Ended | undefined;
+  /** Grows whenever the handler awaits the promise. */
+  awaits = 0;
+  /** Aborts the signal of a step's function. Set while that runs. */
+  interrupt: ((reason: unknown) => void) | undefined;
+
+  constructor(kind: CallKind, name: string, entry: JournalEntry, onAwaited: (call: Call) => void) {
+    this.kind = kind;
+    this.name = name;
+    this.entry = entry;
+    this.promise = new Awaited(() => {
+      this.awaits += 1;
+      onAwaited(this);
+    });
+  }
+
+  /** Replaces the entry, since the journal may hold the old one. */
+  update(fields: JournalEntry): void {
+    this.entry = Object.assign({}, this.entry, fields);
+  }
+}
+
+/** The error for a misuse of steps, which a retry would only repeat. */
+export function refused(message: string): EngineError {
+  return asPermanent(new EngineError("INVALID_REQUEST", message));
+}
+
+/** Runs a check whose errors a retry would only repeat. */
+export function refusing<T>(check: () => T): T {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof Error ? asPermanent(error) : error;
+  }
+}
+
+export function overError(id: string): EngineError {
+  const message = `the attempt at job ${JSON.stringify(id)} is over, so its steps are refused`;
+  return new EngineError("LOCK_LOST", message);
+}
+
+export function pausedError(): EngineError {
+  return new EngineError("LOCK_LOST", "the job has given up its slot to wait");
+}

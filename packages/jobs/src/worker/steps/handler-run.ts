@@ -1,0 +1,412 @@
+import { dateMsOf, settlesWithin, type Task } from "@d-engine/coordination/internal";
+import { checkStepName } from "../../api/argument-checks.js";
+import { JobCanceledError } from "../../api/job-errors.js";
+import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
+import type { AttemptPort } from "./attempt-port.js";
+import { Call, type Ended, INSIDE_STEP, overError, refusing } from "./call.js";
+import { clearEscapedFailures } from "./escaped-failures.js";
+import { Journal } from "./journal.js";
+import { OpenWaits, type Wait } from "./open-waits.js";
+import { Pauser } from "./pauser.js";
+import { ReplayCheck } from "./replay-check.js";
+import { ReplayOrder } from "./replay-order.js";
+import { Scheduler } from "./scheduler.js";
+
+/** What a run leaves to the next, if the handler starts again within an attempt. */
+export interface RunMemory {
+  /** The errors of steps without `attempts`, as their functions threw them, by the key of the entry. */
+  readonly originals: Map<string, unknown>;
+  /** The failures for which a replayed error will not do. */
+  readonly needsOriginal: Set<string>;
+  readonly check?: ReplayCheck | undefined;
+}
+
+export interface RunSetup {
+  readonly port: AttemptPort;
+  readonly task: Task;
+  readonly memory: RunMemory | undefined;
+  /** When the handler was called, and whether that call has yet to return its promise. */
+  readonly startedMs: number;
+  readonly isStarting: boolean;
+  /** One of these is called, unless the job pauses. */
+  finish(outcome: Ended): void;
+  restart(memory: RunMemory): void;
+}
+
+/** A handler that has ended waits this long for its running steps, so that their results are stored. */
+const stragglersMs = 30_000;
+/** Work beside other calls may have begun at any time. It is assumed to have taken at most this long. */
+const concurrentLagMsMax = 60_000;
+
+/**
+ * The calls of one run of a handler. A call is busy, gated or waiting until it gets its place in the
+ * journal's order, and `Scheduler` decides when it moves on. An abandoned run's promises never settle,
+ * so no `catch` or `finally` can notice a pause.
+ */
+export class HandlerRun {
+  readonly port: AttemptPort;
+  readonly task: Task;
+  readonly memory: RunMemory;
+  readonly check: ReplayCheck | undefined;
+  readonly pauser: Pauser;
+  /** Both are set before any call goes ahead. */
+  journal!: Journal;
+  order!: ReplayOrder;
+  waits: OpenWaits | undefined;
+  state: "running" | "ended" | "abandoned" = "running";
+  /** The calls whose outcome the handler has not got, and those of them that are at work. */
+  readonly open = new Set<Call>();
+  readonly busy = new Set<Call>();
+  /** The calls that may not start their work yet, each with the function that lets it. */
+  readonly gated = new Map<Call, () => void>();
+  /** The number of steps' functions that are running. */
+  working = 0;
+  /** Whether the run has done more than replay since it loaded the journal. */
+  isStale = false;
+  /** Grows with each call and each outcome. */
+  progress = 0;
+  readonly #setup: RunSetup;
+  readonly #scheduler = new Scheduler(this);
+  /** The steps without `attempts` that have failed. */
+  readonly #failed: Call[] = [];
+  #loading: Promise<void> | undefined;
+  #loadedAt = 0;
+  /** Whether the handler is still in the microtasks that its start or the last outcome has set off. */
+  #isReacting: boolean;
+  #reactedMs: number;
+  /** Whether the journal lacks any sign that the handler has continued after the last failure. */
+  #followsFailure = false;
+  #isAdvanceDue = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(setup: RunSetup) {
+    const { port } = setup;
+    this.#setup = setup;
+    this.port = port;
+    this.task = setup.task;
+    this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
+    this.check = port.settings.checkReplay ? new ReplayCheck(this.memory.check) : undefined;
+    this.pauser = new Pauser(port, () => this.advanceSoon());
+    this.#isReacting = setup.isStarting;
+    this.#reactedMs = setup.startedMs;
+    port.onNotice = () => this.#onNotice();
+    this.advanceSoon();
+  }
+
+  /** Whether a graceful cancellation has yet to reach the handler. */
+  get isCanceling(): boolean {
+    return this.journal.loaded.cancellation !== undefined && !this.journal.hasCanceled;
+  }
+
+  now(): number {
+    return Math.floor(dateMsOf(this.port.clock));
+  }
+
+  /** Starts a call of the handler. `reach` must end in `replay`, `record`, `settle` or `wait`. */
+  begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
+    const enclosure = this.task.enclosingFrame(this.working > 0);
+    const call = new Call(kind, name, this.#newEntry(enclosure === INSIDE_STEP), this.#onAwaited);
+    call.enclosure = enclosure;
+    const otherPath = this.check?.checkCall(call);
+    if (otherPath !== undefined) this.fail(otherPath);
+    if (this.state === "running") {
+      if (this.open.size === 1 && call.entry.isConcurrent)
+        for (const other of this.open) other.update({ isConcurrent: true });
+      if (enclosure !== undefined) this.port.signal.addEventListener("abort", this.#onAbort);
+      this.open.add(call);
+      this.busy.add(call);
+      this.progress += 1;
+      if (!call.entry.isNested) this.pauser.calls += 1;
+      this.pauser.onActivity();
+      void this.#drive(call, reach);
+    } else {
+      this.pauser.onContinued();
+      if (this.state === "ended" || enclosure !== undefined)
+        call.promise.fail(overError(this.port.attempt.id));
+    }
+    return call.promise as Promise<unknown> as Promise<never>;
+  }
+
+  /** Resolves when a call may have effects. Returns `undefined` if it may at once. */
+  admit(call: Call): Promise<void> | undefined {
+    const mustWait = this.#scheduler.mustGate(call);
+    if (mustWait || this.#followsFailure || !this.journal.isSaved || isLateRival(call))
+      return this.#admitLater(call, mustWait);
+    this.port.signal.throwIfAborted();
+    return undefined;
+  }
+
+  wait(wait: Wait): void {
+    this.#rest(wait.call);
+    if (this.state !== "running") return this.#unwind(wait.call);
+    this.waits ??= new OpenWaits(this, this.#loadedAt);
+    this.waits.add(wait, this.isStale);
+    this.#noteRivals(wait.call);
+  }
+
+  /** Suspends the work of a call until a deadline. The job may pause meanwhile. */
+  hold(call: Call, reason: Pick<Wait, "kind" | "until" | "why">): Promise<void> {
+    return new Promise((resolve) => {
+      const onEnd = (): void => {
+        this.busy.add(call);
+        resolve();
+      };
+      this.wait({ ...reason, call, onEnd });
+    });
+  }
+
+  /** Queues a call at its stored place. Without an outcome, later calls wait for its `settle`. */
+  replay(call: Call, outcome: Ended | undefined): void {
+    this.order.add(call);
+    if (outcome !== undefined) this.settle(call, outcome);
+  }
+
+  /** Gives a call the next place in the order. */
+  enqueue(call: Call, at: number): void {
+    call.update({ order: this.journal.nextOrder(), at });
+    call.isFresh = true;
+    this.order.add(call);
+  }
+
+  /** Takes a call's place away again, because its result was not stored. */
+  withdraw(call: Call): void {
+    this.order.remove(call);
+    call.update({ order: undefined, at: undefined });
+    this.advanceSoon();
+  }
+
+  /** Appends an outcome to the journal. */
+  record(call: Call, fields: JournalEntry, outcome: Ended): void {
+    call.update(fields);
+    this.enqueue(call, fields.at ?? this.now());
+    this.journal.set(call.key, call.entry);
+    this.settle(call, outcome);
+  }
+
+  /** Lets the handler have the outcome of a queued call, in its turn. */
+  settle(call: Call, outcome: Ended): void {
+    call.outcome = outcome;
+    if (call.key.startsWith("failure/")) this.#failed.push(call);
+    this.#rest(call);
+    if (call.entry.isNested) this.#resolve(call, outcome);
+    else if (this.state === "abandoned") this.#unwind(call);
+  }
+
+  deliver(call: Call): void {
+    this.order.onDelivered(call);
+    this.check?.onDelivered();
+    this.#followsFailure ||= call.entry.threw === "failure";
+    this.#isReacting = true;
+    this.#reactedMs = this.port.clock.nowMs();
+    this.#resolve(call, call.outcome!);
+  }
+
+  /** Lets the scheduler act once the handler has reacted to all that it has got so far. */
+  advanceSoon(): void {
+    if (this.#isAdvanceDue) return;
+    this.#isAdvanceDue = true;
+    void settled.then(this.#afterMicrotasks);
+  }
+
+  /** Called when the handler has returned or thrown. */
+  end(outcome: Ended): void {
+    if (this.state !== "running") return this.pauser.onContinued();
+    this.leave("ended");
+    this.#conclude(() => this.#review(outcome));
+  }
+
+  /** Fails the attempt in a way that the handler cannot catch. */
+  fail(error: unknown): void {
+    if (this.state !== "running") return;
+    this.leave("abandoned");
+    this.#conclude(() => ({ error }));
+  }
+
+  /** Abandons the run and calls the handler again, for `checkReplay`. */
+  restart(): void {
+    this.leave("abandoned");
+    this.#conclude(() => ({ ...this.memory, check: this.check }));
+  }
+
+  leave(state: "ended" | "abandoned"): void {
+    this.state = state;
+    this.waits?.close();
+    this.pauser.onActivity();
+    this.#scheduler.stop();
+    for (const call of this.open) if (!this.busy.has(call)) this.#unwind(call);
+  }
+
+  #newEntry(isNested: boolean): JournalEntry {
+    const isConcurrent = (this.open.size > 0 && !isNested) || undefined;
+    const entry = { after: this.order?.last ?? 0, since: this.now(), isConcurrent };
+    if (isNested) return { ...entry, lagMs: 0, isNested };
+    if (this.#isReacting) return entry;
+    const nowMs = this.port.clock.nowMs();
+    const besideMs = isConcurrent ? Math.min(concurrentLagMsMax, nowMs - this.#setup.startedMs) : 0;
+    this.isStale = true;
+    return { ...entry, lagMs: Math.ceil(Math.max(besideMs, nowMs - this.#reactedMs)) };
+  }
+
+  /** Never rejects. */
+  async #drive(call: Call, reach: (call: Call) => Promise<void> | void): Promise<void> {
+    try {
+      await this.#load();
+      refusing(() => checkStepName(call.kind, call.name));
+      this.port.signal.throwIfAborted();
+      this.journal.attach(call);
+      if (call.isKnown) this.order.onMade(call);
+      if (call.entry.threw !== "cancellation") await reach(call);
+      else this.replay(call, { error: new JobCanceledError(this.port.attempt.id) });
+      if (this.state === "running") return;
+      this.#rest(call);
+      this.#unwind(call);
+    } catch (error) {
+      this.#rest(call);
+      if (this.state === "abandoned") this.#unwind(call);
+      else this.#resolve(call, { error });
+    }
+  }
+
+  #load(): Promise<void> {
+    if (this.#loading !== undefined) return this.#loading;
+    const { steps, terms } = this.port;
+    this.#loadedAt = this.now();
+    this.#loading = steps.load().then((loaded) => {
+      const isStrict = this.check !== undefined;
+      this.journal = new Journal(loaded, steps);
+      this.order = new ReplayOrder(loaded.entries, { isStrict, timeoutMs: terms.timeoutMs });
+      this.#onNotice();
+    });
+    return this.#loading;
+  }
+
+  async #admitLater(call: Call, isGated: boolean): Promise<void> {
+    if (isGated) {
+      this.#rest(call);
+      if (this.state !== "running") this.#unwind(call);
+      await new Promise<void>((resolve) => this.gated.set(call, resolve));
+    }
+    this.#noteRivals(call);
+    // After a crash in this call, the failure must not look like one that the handler has let through.
+    if (this.#followsFailure && !call.isKnown) this.journal.set(call.key, call.entry);
+    if (call.entry.after === this.order.last) this.#followsFailure = false;
+    await this.journal.flush();
+    this.port.signal.throwIfAborted();
+    if (this.isCanceling && !call.entry.isNested) await this.#admitLater(call, true);
+  }
+
+  /** A replay must know about a call that came late, or the calls beside it could overtake it. */
+  #noteRivals(call: Call): void {
+    if (!isLateRival(call)) return;
+    for (const { key, entry } of this.open) {
+      const isNoted = key === "" || this.journal.loaded.entries.get(key)?.isConcurrent;
+      if (!isNoted && entry.order === undefined) this.journal.set(key, entry);
+    }
+  }
+
+  #rest(call: Call): void {
+    this.busy.delete(call);
+    if (this.busy.size === 0) this.#onIdle?.();
+    this.advanceSoon();
+  }
+
+  #resolve(call: Call, outcome: Ended): void {
+    if (!this.open.delete(call)) return;
+    this.order?.remove(call);
+    this.journal?.detach(call);
+    this.progress += 1;
+    this.pauser.onActivity();
+    if ("error" in outcome) call.promise.fail(outcome.error);
+    else call.promise.fulfill(outcome.value);
+    this.advanceSoon();
+  }
+
+  /** Rejects a call that will get no outcome, if a lock or transaction would otherwise never end. */
+  #unwind(call: Call): void {
+    if (this.state === "ended" && call.outcome !== undefined) return;
+    if (call.enclosure !== undefined || this.task.isHolding)
+      this.#resolve(call, { error: overError(this.port.attempt.id) });
+  }
+
+  #onNotice(): void {
+    if (this.journal === undefined) return;
+    const { notices, attempt } = this.port;
+    if (notices.isCanceling)
+      this.journal.loaded.cancellation ??= {
+        at: this.now(),
+        revision: Number.POSITIVE_INFINITY,
+        bytes: 0,
+      };
+    if (this.isCanceling)
+      for (const { interrupt } of this.busy) interrupt?.(new JobCanceledError(attempt.id));
+    this.pauser.onActivity();
+    this.advanceSoon();
+  }
+
+  readonly #onAbort = (): void => {
+    if (this.state !== "running") return;
+    const isEnclosed = [...this.open].some((call) => call.enclosure && !this.busy.has(call));
+    if (isEnclosed) this.fail(this.port.signal.reason);
+  };
+
+  readonly #onAwaited = (call: Call): void => {
+    if (!this.open.has(call) || this.busy.has(call)) return;
+    call.enclosure ??= this.task.enclosingFrame(false);
+    if (this.state === "running") return this.advanceSoon();
+    this.pauser.onLateAwait(call);
+    this.#unwind(call);
+  };
+
+  readonly #afterMicrotasks = (): void => {
+    const { clock } = this.port;
+    if (clock.soon === undefined) clock.defer(this.#advance);
+    else clock.soon(this.#advance);
+  };
+
+  readonly #advance = (): void => {
+    this.#isAdvanceDue = this.#isReacting = false;
+    try {
+      if (this.journal !== undefined) this.#scheduler.advance();
+    } catch (error) {
+      this.fail(error);
+    }
+  };
+
+  /** Waits for the running steps and the journal. `decide` returns the outcome, or asks for a restart. */
+  #conclude(decide: () => Ended | RunMemory): void {
+    const conclusion = async (): Promise<Ended | RunMemory> => {
+      const { clock, signal } = this.port;
+      if (this.busy.size > 0) {
+        const idle = new Promise<void>((resolve) => {
+          this.#onIdle = resolve;
+        });
+        await settlesWithin(clock, idle, stragglersMs);
+      }
+      if (this.journal === undefined) await this.#load();
+      const next = decide();
+      if (!this.journal.isSaved && !signal.aborted) await this.journal.flush();
+      if (!("originals" in next)) return next;
+      await this.port.resetData();
+      signal.throwIfAborted();
+      return next;
+    };
+    conclusion().then(
+      (next) => ("originals" in next ? this.#setup.restart(next) : this.#setup.finish(next)),
+      (error: unknown) => this.#setup.finish({ error }),
+    );
+  }
+
+  #review(outcome: Ended): Ended | RunMemory {
+    const hasThrown = "error" in outcome;
+    const startsAgain = hasThrown && clearEscapedFailures(this, this.#failed, outcome.error);
+    const error = hasThrown && !startsAgain ? undefined : this.check?.checkEnd(this.order.missing);
+    if (error !== undefined) return { error };
+    return startsAgain ? { ...this.memory, check: undefined } : outcome;
+  }
+}
+
+const settled = Promise.resolve();
+
+function isLateRival({ entry, isKnown }: Call): boolean {
+  return entry.isConcurrent === true && entry.lagMs !== undefined && !isKnown;
+}

@@ -1,0 +1,185 @@
+import { invariant } from "@d-engine/core";
+import {
+  type EntryWrite,
+  failureKey,
+  type JournalEntry,
+  STEPS_MAX,
+} from "../../store/journal-entry.js";
+import type { LoadedJournal } from "../../store/read-journal.js";
+import type { StepStore } from "./attempt-port.js";
+import { type Call, refused } from "./call.js";
+
+/** The results and errors of all steps of a job. */
+const bytesMax = 16 * 1_048_576;
+/** The failures of steps without `attempts` that a job's handler may catch. */
+const caughtMax = 5_000;
+/** Up to this many entries are written by the transaction that pauses the job. */
+const entriesWithPauseMax = 16;
+
+/** A job's journal as one run sees it. Entries are written in batches (rule: journal-before-effects). */
+export class Journal {
+  readonly loaded: LoadedJournal;
+  /** Whether the handler has got the error of a graceful cancellation. */
+  hasCanceled = false;
+  /** Whether it has outcomes from 0.4.0 that have no order yet. */
+  readonly isOrderedByTime: boolean;
+  readonly #store: StepStore;
+  /** The names that this run has used, and how often steps with each name have failed. */
+  readonly #names = new Set<string>();
+  readonly #failedUses = new Map<string, number>();
+  readonly #counted = new Set<string>();
+  /** The keys that have changed since the last write, in the order of their last change. */
+  readonly #unsaved = new Set<string>();
+  #writing: Promise<void> | undefined;
+  #lastOrder = 0;
+  #bytes = 0;
+  #caught = 0;
+
+  constructor(loaded: LoadedJournal, store: StepStore) {
+    this.loaded = loaded;
+    this.#store = store;
+    for (const [key, { order = 0, after, clearedOrder = 0, threw, error }] of loaded.entries) {
+      this.#lastOrder = Math.max(this.#lastOrder, order, after ?? 0, clearedOrder);
+      this.hasCanceled ||= threw === "cancellation";
+      if (error !== undefined) this.#bytes += JSON.stringify(error).length;
+      if (key.startsWith("failure/")) this.#caught += 1;
+      else if (after !== undefined) this.#counted.add(key);
+    }
+    let isOrderedByTime = false;
+    for (const [key, { bytes, since }] of loaded.steps) {
+      // Signals are the sender's to limit.
+      if (!key.startsWith("signal/")) this.#bytes += bytes;
+      if (since === undefined || this.#counted.has(key)) continue;
+      this.#counted.add(key);
+      isOrderedByTime = true;
+    }
+    this.isOrderedByTime = isOrderedByTime;
+  }
+
+  get isSaved(): boolean {
+    return this.#unsaved.size === 0 && this.#writing === undefined;
+  }
+
+  get isWriting(): boolean {
+    return this.#writing !== undefined;
+  }
+
+  /** Gives a call its key, and the entry that an earlier run has stored. */
+  attach(call: Call): void {
+    const { kind, name } = call;
+    const { entries } = this.loaded;
+    if (this.#names.has(name)) {
+      const advice = "give each step its own name, in a loop with the index";
+      throw refused(`the step name ${JSON.stringify(name)} is used twice; ${advice}`);
+    }
+    const key = `${kind}/${name}`;
+    if (!this.#counted.has(key) && this.#counted.size >= STEPS_MAX)
+      throw refused(`the job has ${STEPS_MAX} steps, which is the limit; continue in a new job`);
+    this.#counted.add(key);
+    this.#names.add(name);
+    const hasFailed = this.#caught > 0 && kind === "step" && entries.has(this.#failureKey(name));
+    call.key = hasFailed ? this.#failureKey(name) : key;
+    const stored = entries.get(call.key);
+    if (stored === undefined) return;
+    call.isKnown = stored.after !== undefined;
+    if (call.isKnown) call.entry = { since: call.entry.since, ...stored };
+    else call.update(stored);
+  }
+
+  /** Called when the handler gets a call's outcome. */
+  detach({ key, name, entry }: Call): void {
+    const hasFailed = key.startsWith("failure/");
+    if (hasFailed) this.#failedUses.set(name, (this.#failedUses.get(name) ?? 0) + 1);
+    const isReusable = hasFailed || entry.isNested || entry.order === undefined;
+    if (isReusable && key !== "") this.#names.delete(name);
+  }
+
+  nextOrder(): number {
+    return ++this.#lastOrder;
+  }
+
+  /** Counts a result or an error. `what` names it. */
+  spend(bytes: number, what: string): void {
+    if (this.#bytes + bytes > bytesMax) {
+      const advice = "store results elsewhere and return references";
+      throw refused(`with ${what}, the job's steps exceed ${bytesMax} bytes; ${advice}`);
+    }
+    this.#bytes += bytes;
+  }
+
+  /** Moves a step without `attempts` to the key for its failure, which leaves its name free. */
+  moveToFailure(call: Call): void {
+    if (++this.#caught > caughtMax) {
+      const what = `the handler has caught ${caughtMax} failures of steps, which is the limit`;
+      throw refused(`${what}; give step ${JSON.stringify(call.name)} the option attempts`);
+    }
+    const { generation } = call.entry;
+    if (this.loaded.entries.has(call.key))
+      this.set(call.key, generation ? { generation } : undefined);
+    call.key = this.#failureKey(call.name);
+  }
+
+  /** Deletes the stored failures of a step, from its current use or from its first. */
+  clearFailures(name: string, from: "current" | "first"): void {
+    const { entries } = this.loaded;
+    const first = from === "first" ? 0 : this.failedUses(name);
+    for (let use = first; entries.has(failureKey(name, use)); use++)
+      this.set(failureKey(name, use), undefined);
+  }
+
+  failedUses(name: string): number {
+    return this.#failedUses.get(name) ?? 0;
+  }
+
+  /** Sets or deletes an entry. The next `flush` writes it. */
+  set(key: string, entry: JournalEntry | undefined): void {
+    const { entries } = this.loaded;
+    const isRewritten = entry !== undefined && entries.get(key)?.order !== undefined;
+    invariant(!isRewritten, `the outcome of ${key} is recorded twice`);
+    if (entry === undefined) entries.delete(key);
+    else entries.set(key, entry);
+    this.#unsaved.delete(key);
+    this.#unsaved.add(key);
+  }
+
+  /** Notes the entry of a step that was saved with its result. */
+  setSaved({ key, entry }: Call): void {
+    this.loaded.entries.set(key, entry);
+    this.#unsaved.delete(key);
+  }
+
+  /** Resolves once all entries so far are stored. After a failure, every call rejects. */
+  async flush(): Promise<void> {
+    if (this.#writing !== undefined) await this.#writing;
+    if (this.#writing === undefined && this.#unsaved.size > 0) this.#writing = this.#write();
+    await this.#writing;
+  }
+
+  /** Returns the unsaved entries for the pause to write, or `undefined` if they need a `flush`. */
+  takeForPause(): EntryWrite[] | undefined {
+    if (this.isWriting || this.#unsaved.size > entriesWithPauseMax) return undefined;
+    const hasError = [...this.#unsaved].some((key) => this.loaded.entries.get(key)?.error);
+    return hasError ? undefined : this.#takeUnsaved();
+  }
+
+  async #write(): Promise<void> {
+    // Let the calls that the handler has made together share the write.
+    await undefined;
+    await this.#store.write(this.#takeUnsaved());
+    this.#writing = undefined;
+  }
+
+  #takeUnsaved(): EntryWrite[] {
+    const { entries } = this.loaded;
+    const writes = Array.from(
+      this.#unsaved,
+      (key) => [key, JSON.stringify(entries.get(key))] as const,
+    );
+    this.#unsaved.clear();
+    return writes;
+  }
+
+  #failureKey(name: string): string {
+    return failureKey(name, this.failedUses(name));
+  }
+}

@@ -1,0 +1,108 @@
+import type { Timer } from "@d-engine/core";
+import type { EntryWrite } from "../../store/journal-entry.js";
+import type { LoadedJournal } from "../../store/read-journal.js";
+import type { AttemptPort } from "./attempt-port.js";
+import type { Call } from "./call.js";
+import { describeWait, isBlocking, type Wait } from "./open-waits.js";
+
+/**
+ * If a worker ends this soon after a pause, another replays the job. A handler that has awaited one
+ * call at a time is hardly ever busy with other work.
+ */
+const doubtMs = { sequential: 2_000, concurrent: 300_000, rechecked: 30_000 };
+/** The least and the most time that a run waits where an earlier run has paused too early. */
+const lingerMs = { min: 1_000, max: 86_400_000 };
+
+/** Pauses a run whose handler has come to rest, and undoes that if it has not (rule: early-pause). */
+export class Pauser {
+  /** The number of calls that the handler has made. */
+  calls = 0;
+  readonly #port: AttemptPort;
+  readonly #onRested: () => void;
+  /** For how long the handler has made no call and got no outcome. 0 stands for one event-loop iteration. */
+  #restedMs = -1;
+  #timer: Timer | undefined;
+  /** Set from the pause until the handler continues. `unneeded` are the waits that it did not await. */
+  #paused: { readonly atMs: number; readonly unneeded: readonly Wait[] } | undefined;
+
+  constructor(port: AttemptPort, onRested: () => void) {
+    this.#port = port;
+    this.#onRested = onRested;
+  }
+
+  /** How long the handler must have rested before the job pauses here. */
+  get lingerMs(): number {
+    const { earlyPause, timeoutMs = Number.POSITIVE_INFINITY } = this.#port.terms;
+    if (earlyPause === undefined || this.calls > earlyPause.calls) return 0;
+    return Math.min(earlyPause.lingerMs, 0.9 * timeoutMs);
+  }
+
+  onActivity(): void {
+    this.#restedMs = -1;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Returns whether the handler has rested this long. If not, `onRested` is called when it may have. */
+  hasRested(forMs: number): boolean {
+    if (this.#restedMs >= forMs) return true;
+    if (this.#timer !== undefined) return false;
+    const { clock } = this.#port;
+    const onTime = (): void => {
+      if (this.#timer !== timer) return;
+      this.#timer = undefined;
+      this.#restedMs = forMs;
+      this.#onRested();
+    };
+    const timer = forMs > 0 ? clock.setTimer(forMs, onTime) : { cancel: () => undefined };
+    if (forMs === 0) clock.defer(onTime);
+    this.#timer = timer;
+    return false;
+  }
+
+  /** Ends the attempt. Without waits, that hands the job back. */
+  pause(waits: readonly Wait[], entries: readonly EntryWrite[], journal: LoadedJournal): void {
+    const port = this.#port;
+    const { earlyPause, isRechecked } = port.terms;
+    const isSequential = waits.every(
+      ({ call }) => !call.entry.isConcurrent && call.promise.resumesFunction,
+    );
+    const doubt = isSequential ? "sequential" : isRechecked ? "rechecked" : "concurrent";
+    if (waits.length > 0)
+      this.#paused = {
+        atMs: port.clock.nowMs(),
+        unneeded: waits.filter((one) => !isBlocking(one)),
+      };
+    port.park({
+      // A call that is held back has work left to do, whether or not the handler needs its outcome.
+      waits: waits.filter(({ call, why }) => why || call.promise.isAwaited).map(describeWait),
+      entries,
+      messages: journal.messages.length,
+      knowsCancellation: journal.cancellation !== undefined,
+      doubtMs: doubtMs[doubt],
+      // The abort itself may be what makes the handler continue.
+      keepsSignal: waits.length > 0 && earlyPause?.calls === this.calls && earlyPause.isRepeated,
+    });
+  }
+
+  /** Called when the handler awaits a call after the run has been abandoned. */
+  onLateAwait(call: Call): void {
+    if (this.#paused?.unneeded.some((wait) => wait.call === call)) this.onContinued();
+  }
+
+  /** Called when the handler makes a call, or ends, after the run has been abandoned. */
+  onContinued(): void {
+    if (this.#paused === undefined) return;
+    const port = this.#port;
+    const tookMs = this.lingerMs + port.clock.nowMs() - this.#paused.atMs;
+    this.#paused = undefined;
+    port.warn(
+      "its handler continued after the job had paused, so it starts again; while a wait is open, do all other work in steps",
+    );
+    port.resume({
+      calls: this.calls,
+      lingerMs: Math.ceil(Math.min(lingerMs.max, Math.max(lingerMs.min, 2 * tookMs))),
+      isRepeated: port.terms.earlyPause?.calls === this.calls,
+    });
+  }
+}

@@ -1,0 +1,105 @@
+import type { Task } from "@d-engine/coordination/internal";
+import type { Call } from "./call.js";
+
+/** What the async stack trace of a `receive` has shown. */
+interface Trace {
+  /** The call's `awaits` and the run's progress when it was last traced. */
+  awaits: number;
+  progress: number;
+  /** Whether the handler was waiting for it when it was last awaited, and whether it still is. */
+  wasNeeded: boolean;
+  isNeeded: boolean;
+}
+
+/** Who gets a message first. */
+const rank = {
+  needed: 0,
+  /** A listener beside the handler, or a promise that several places await. */
+  listening: 1,
+  /** Inside a function that has lost a race. The handler may still await that function again. */
+  outrun: 2,
+  /** It has lost a race, as far as the trace shows. */
+  dropped: 3,
+  lost: 4,
+};
+
+/** Chooses among the open calls of `receive`, so that one that has lost a race takes no message. */
+export class Receivers {
+  readonly #task: Task;
+  readonly #traces = new Map<Call, Trace>();
+
+  constructor(task: Task) {
+    this.#task = task;
+  }
+
+  get size(): number {
+    return this.#traces.size;
+  }
+
+  add(call: Call): void {
+    this.#traces.set(call, { awaits: 0, progress: 0, wasNeeded: false, isNeeded: false });
+  }
+
+  delete(call: Call): void {
+    this.#traces.delete(call);
+  }
+
+  /** Traces the calls that the handler has just awaited. Returns whether there are any. */
+  traceNew(progress: number): boolean {
+    let isTracing = false;
+    for (const [call, trace] of this.#traces) {
+      if (trace.awaits === call.awaits) continue;
+      Object.assign(trace, { awaits: call.awaits, wasNeeded: false });
+      this.#trace(call, trace, progress);
+      isTracing = true;
+    }
+    return isTracing;
+  }
+
+  /** Traces a call again if the handler has moved on since. Returns whether it does. */
+  retrace(call: Call, progress: number): boolean {
+    const trace = this.#traces.get(call)!;
+    if (!trace.isNeeded || trace.progress === progress) return false;
+    this.#trace(call, trace, progress);
+    return true;
+  }
+
+  /** Returns the call that should get the next message. */
+  first(isEligible: (call: Call) => boolean): Call | undefined {
+    return this.#best(rank.listening, isEligible);
+  }
+
+  /** Returns the call that gets it if the handler is stuck. `newest` is the `after` of its newest wait. */
+  lastResort(newest: number, isEligible: (call: Call) => boolean): Call | undefined {
+    const isLast = (call: Call) => isEligible(call) && call.entry.after! >= newest;
+    return this.#best(rank.outrun, isEligible) ?? this.#best(rank.dropped, isLast);
+  }
+
+  #best(rankMax: number, isEligible: (call: Call) => boolean): Call | undefined {
+    let best: { call: Call; rank: number } | undefined;
+    for (const [call, trace] of this.#traces) {
+      const own = rankOf(call, trace);
+      if (own > (best?.rank ?? rankMax) || !isEligible(call)) continue;
+      if (own === rank.needed) return call;
+      // An older call is more likely to have lost.
+      if (own !== best?.rank || call.entry.after! > best.call.entry.after!)
+        best = { call, rank: own };
+    }
+    return best?.call;
+  }
+
+  #trace(call: Call, trace: Trace, progress: number): void {
+    trace.progress = progress;
+    call.promise.trace(() => {
+      trace.isNeeded = this.#task.awaitsCaller;
+      trace.wasNeeded ||= trace.isNeeded;
+    });
+  }
+}
+
+function rankOf({ promise, awaits }: Call, { wasNeeded, isNeeded }: Trace): number {
+  if (promise.hasLost) return rank.lost;
+  if (isNeeded || awaits === 0) return rank.needed;
+  if (!wasNeeded) return rank.listening;
+  return promise.resumesFunction ? rank.outrun : rank.dropped;
+}

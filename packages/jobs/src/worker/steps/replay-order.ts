@@ -1,0 +1,95 @@
+import type { JournalEntry } from "../../store/journal-entry.js";
+import type { Call } from "./call.js";
+
+/** How long a replay waits for a call that the handler has not made, on top of the time that it once took. */
+const patienceMs = { usual: 1_000, forRival: 10_000 };
+
+/**
+ * Decides which outcome the handler gets next (rule: one-order).
+ *
+ * After each outcome, the journal says which calls the handler once made before it got the next. If one
+ * is missing, either the handler is still busy with other work, or a deploy has removed the call.
+ * Outcomes that could overtake it therefore wait, but only for a while.
+ */
+export class ReplayOrder {
+  /** The `order` of the last outcome that the handler has got. */
+  last = 0;
+  /** The calls that the handler should have made by now, by key. */
+  readonly missing = new Map<string, JournalEntry>();
+  /** The calls that have an order but are not delivered, sorted by it. */
+  readonly queue: Call[] = [];
+  /** The stored calls that the handler has not made, by their `after`. */
+  readonly #expected = new Map<number, Map<string, JournalEntry>>();
+  readonly #isStrict: boolean;
+  readonly #patienceMsMax: number;
+
+  /** With `isStrict`, no call may overtake a missing one. `timeoutMs` is that of the job. */
+  constructor(
+    entries: ReadonlyMap<string, JournalEntry>,
+    { isStrict, timeoutMs }: { isStrict: boolean; timeoutMs: number | undefined },
+  ) {
+    this.#isStrict = isStrict;
+    this.#patienceMsMax = (timeoutMs ?? Number.POSITIVE_INFINITY) / 4;
+    for (const [key, entry] of entries) {
+      if (entry.after === undefined || entry.isNested) continue;
+      const calls = this.#expected.get(entry.after) ?? new Map<string, JournalEntry>();
+      this.#expected.set(entry.after, calls.set(key, entry));
+    }
+    this.#expectCalls();
+  }
+
+  onMade({ key, entry }: Call): void {
+    this.missing.delete(key);
+    this.#expected.get(entry.after!)?.delete(key);
+  }
+
+  add(call: Call): void {
+    let at = this.queue.length;
+    while (at > 0 && this.queue[at - 1]!.entry.order! > call.entry.order!) at -= 1;
+    this.queue.splice(at, 0, call);
+  }
+
+  remove(call: Call): void {
+    const at = this.queue.indexOf(call);
+    if (at >= 0) this.queue.splice(at, 1);
+  }
+
+  /** Returns the call whose outcome is next, unless that outcome is still being stored. */
+  next(): Call | undefined {
+    const { queue, missing } = this;
+    const call = missing.size === 0 ? queue[0] : queue.find((one) => this.patienceFor(one) === 0);
+    return call?.outcome === undefined ? undefined : call;
+  }
+
+  onDelivered({ entry }: Call): void {
+    this.last = entry.order!;
+    if (!entry.isInserted && this.missing.size > 0) this.missing.clear();
+    this.#expectCalls();
+  }
+
+  /** Returns how many milliseconds `call` should wait for the missing calls. */
+  patienceFor(call: Call): number {
+    if (call.entry.isInserted || call.entry.isNested) return 0;
+    let longestMs = 0;
+    for (const other of this.missing.values()) {
+      const isLate = other.lagMs !== undefined;
+      const isRival = areRivals(call, other);
+      // If both followed other work, that work may end in another order this time.
+      if (!isRival && !this.#isStrict && !(isLate && call.entry.lagMs !== undefined)) continue;
+      const extraMs = isRival && isLate ? patienceMs.forRival : patienceMs.usual;
+      const ms = 2 * (other.lagMs ?? 0) + Math.min(extraMs, this.#patienceMsMax);
+      longestMs = Math.max(longestMs, ms);
+    }
+    return longestMs;
+  }
+
+  #expectCalls(): void {
+    const calls = this.#expected.get(this.last);
+    if (calls !== undefined) for (const [key, entry] of calls) this.missing.set(key, entry);
+  }
+}
+
+/** Whether the two calls were open at the same time. */
+function areRivals({ isKnown, entry }: Call, missing: JournalEntry): boolean {
+  return isKnown && missing.isConcurrent === true && entry.after! <= missing.after!;
+}

@@ -1,0 +1,234 @@
+import { createHash } from "node:crypto";
+import { LazySignal, newFrame } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { checkStep } from "../../api/argument-checks.js";
+import type { StepContext, StepOptions } from "../../api/handler-types.js";
+import { describeError, isPermanent, isRetryLater, StepFailedError } from "../../api/job-errors.js";
+import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.js";
+import { retryDelayMs } from "../../store/retry-delay.js";
+import { resultJson } from "../result-json.js";
+import { type Call, type Ended, INSIDE_STEP, refused, refusing } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import { replayError, storeError } from "./stored-error.js";
+import { outlastOlderWorkers } from "./wait-calls.js";
+
+/** The arguments of `step`. */
+export interface StepArguments {
+  readonly work: (context: StepContext) => unknown;
+  readonly options: StepOptions<unknown> | undefined;
+}
+
+const insideStep = newFrame(INSIDE_STEP);
+
+/** Replays the outcome of a step, or runs the step until it has one. */
+export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Promise<void> | void {
+  const { key, entry } = call;
+  const stored = run.journal.loaded.steps.get(key);
+  if (key.startsWith("failure/")) return replayFailure(run, call, step);
+  if (entry.threw !== undefined) return run.replay(call, finalFailure(call));
+  if (entry.order !== undefined) return run.replay(call, { value: stored!.result });
+  if (stored === undefined) {
+    refusing(() => checkStep({ work: step.work, options: step.options }));
+    return runAttempts(run, call, step);
+  }
+  // 0.4.0 has stored the result, which takes its place in the order as the end of a wait does.
+  const end = { at: stored.at!, revision: stored.revision };
+  const onEnd = () => run.record(call, { at: end.at }, { value: stored.result });
+  call.update({ since: stored.since });
+  return run.wait({ call, kind: "backoff", until: end.at, end, onEnd });
+}
+
+async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Promise<void> {
+  const attempts = step.options?.attempts ?? run.port.settings.stepDefaults?.attempts ?? undefined;
+  if (attempts !== undefined && run.port.notices.hasOlderWorkers)
+    await outlastOlderWorkers(run, call);
+  for (;;) {
+    const { until } = call.entry;
+    if (until !== undefined)
+      await run.hold(call, { kind: "backoff", until, why: whyBackoff(call) });
+    const admission = run.admit(call);
+    if (admission !== undefined) await admission;
+    try {
+      return await save(run, call, step, await perform(run, call, step));
+    } catch (error) {
+      // The step has not failed by itself if the attempt is over.
+      if (run.port.signal.aborted || run.port.isOver) throw error;
+      run.withdraw(call);
+      // The cancellation has aborted its signal, and will take the place of this error.
+      if (run.isCanceling && !call.entry.isNested) continue;
+      if (attempts === undefined) return failAtOnce(run, call, error);
+      if (!(await planRetry(run, call, { ...step.options, attempts }, error)))
+        return run.record(call, { threw: "failure" }, finalFailure(call));
+    }
+  }
+}
+
+/** Calls the step's function once. */
+async function perform(run: HandlerRun, call: Call, step: StepArguments): Promise<unknown> {
+  const { port } = run;
+  const timeoutMs = step.options?.timeoutMs ?? port.settings.stepDefaults?.timeoutMs;
+  const own = new LazySignal();
+  const context = hasDefaultArgument(step) ? undefined! : contextOf(run, call, step, own);
+  let timer: { cancel(): void } | undefined;
+  call.interrupt = (reason) => own.abort(() => reason);
+  run.working += 1;
+  run.isStale = true;
+  try {
+    const working = insideStep(step.work, context);
+    if (!timeoutMs) return await working;
+    return await new Promise((resolve, reject) => {
+      working.then(resolve, reject);
+      timer = port.clock.setTimer(timeoutMs, () => {
+        const message = `step ${JSON.stringify(call.name)} did not finish in ${timeoutMs} ms`;
+        const error = new EngineError("WAIT_TIMEOUT", message);
+        reject(error);
+        own.abort(() => error);
+      });
+    });
+  } finally {
+    timer?.cancel();
+    call.interrupt = undefined;
+    run.working -= 1;
+  }
+}
+
+/** 0.4.0 passed no argument, so a function like `(limit = 10) => …` must still get its default. */
+function hasDefaultArgument({ work }: StepArguments): boolean {
+  return work.length === 0 && /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/.test(String(work));
+}
+
+function contextOf(run: HandlerRun, call: Call, step: StepArguments, own: LazySignal): StepContext {
+  const { port, journal } = run;
+  const hasAttempts = step.options?.attempts ?? port.settings.stepDefaults?.attempts;
+  const { failures = 0, generation = 0 } = call.entry;
+  let signal: AbortSignal | undefined;
+  return {
+    attempt: hasAttempts ? failures + 1 : port.attempt.attempt + journal.failedUses(call.name),
+    get idempotencyKey() {
+      return uuidOf([port.queue, port.attempt.id, port.terms.incarnation, call.name, generation]);
+    },
+    get signal() {
+      signal ??= AbortSignal.any([port.signal, own.signal]);
+      return signal;
+    },
+  };
+}
+
+/** Paused jobs depend on this never changing. Some services accept only UUIDs of version 4 as keys. */
+function uuidOf(parts: readonly unknown[]): string {
+  const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
+  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
+}
+
+async function save(run: HandlerRun, call: Call, step: StepArguments, returned: unknown) {
+  const { name } = call;
+  const what = `the result of step ${JSON.stringify(name)}`;
+  const json = resultJson(returned, what);
+  const bytes = json === undefined ? 0 : Buffer.byteLength(json);
+  if (bytes > RESULT_BYTES_MAX) {
+    const advice = "store it elsewhere and return a reference";
+    throw refused(
+      `${what} is ${bytes} bytes of JSON; the limit is ${RESULT_BYTES_MAX}, so ${advice}`,
+    );
+  }
+  run.journal.spend(bytes, what);
+  // A later run gets the result from JSON, so this one does too.
+  const resultOf = () => (json === undefined ? undefined : JSON.parse(json));
+  const onComplete = step.options?.onComplete;
+  if (call.entry.until !== undefined) call.update({ until: undefined, error: undefined });
+  run.enqueue(call, run.now());
+  try {
+    const value = finishedStep(call.entry, json);
+    await run.port.steps.save(
+      { name, value },
+      onComplete ? (tx) => onComplete(tx, resultOf()) : undefined,
+    );
+  } catch (error) {
+    run.journal.spend(-bytes, what);
+    throw error;
+  }
+  run.journal.setSaved(call);
+  // The outer step may be tried again in this run.
+  if (call.entry.isNested)
+    run.journal.loaded.steps.set(call.key, { result: resultOf(), revision: 0, bytes });
+  run.settle(call, { value: resultOf() });
+}
+
+/** Gives the handler the original error of a step without `attempts`. */
+function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
+  // The outer step stores its own outcome.
+  if (call.entry.isNested) throw thrown;
+  const error = storeError(thrown);
+  try {
+    run.journal.spend(
+      JSON.stringify(error).length,
+      `the error of step ${JSON.stringify(call.name)}`,
+    );
+    run.journal.moveToFailure(call);
+  } catch (limit) {
+    return run.fail(limit);
+  }
+  run.memory.originals.set(call.key, thrown);
+  run.record(call, { threw: "failure", error }, { error: thrown });
+}
+
+/** Notes a failed attempt in the call's entry. Returns false if it was the last. */
+async function planRetry(
+  run: HandlerRun,
+  call: Call,
+  options: StepOptions<unknown> & { readonly attempts: number },
+  thrown: unknown,
+): Promise<boolean> {
+  const { port } = run;
+  if (isRetryLater(thrown)) {
+    const until = run.now() + Math.ceil(thrown.delayMs);
+    if (thrown.pauseQueue) await port.steps.pauseQueue(until);
+    call.update({ until, error: undefined });
+  } else {
+    const failures = (call.entry.failures ?? 0) + 1;
+    call.update({ failures, error: storeError(thrown), until: undefined });
+    if (failures >= options.attempts || isPermanent(thrown)) return false;
+    const backoff = options.backoff ?? port.settings.stepDefaults?.backoff ?? port.terms.backoff;
+    const delayMs = retryDelayMs(backoff, failures, port.attempt.id + call.name);
+    call.update({ until: run.now() + Math.ceil(delayMs) });
+  }
+  run.journal.set(call.key, call.entry);
+  return true;
+}
+
+function whyBackoff({ entry: { failures, error } }: Call): string {
+  if (error === undefined) return "the step has asked to run later";
+  const { name, message } = describeError(replayError(error));
+  return `attempt ${failures} failed with ${JSON.stringify(`${name}: ${message}`.slice(0, 120))}`;
+}
+
+function finalFailure({ name, entry }: Call): Ended {
+  return { error: new StepFailedError(name, entry.failures!, replayError(entry.error!)) };
+}
+
+/** Replays a failure that the handler has caught. If only the original error will do, the step runs again. */
+async function replayFailure(run: HandlerRun, call: Call, step: StepArguments): Promise<void> {
+  const { journal, memory } = run;
+  const { key, name } = call;
+  if (!memory.needsOriginal.has(key))
+    return run.replay(call, { error: replayError(call.entry.error!) });
+  if (memory.originals.has(key)) return run.replay(call, { error: memory.originals.get(key) });
+  run.replay(call, undefined);
+  let returned: unknown;
+  try {
+    returned = await perform(run, call, step);
+  } catch (error) {
+    memory.originals.set(key, error);
+    return run.settle(call, { error });
+  }
+  run.port.warn(
+    `step ${JSON.stringify(name)} has run again and succeeded, because its replayed error left the handler; ` +
+      "test error.name instead of its class, and give the step the option attempts",
+  );
+  run.withdraw(call);
+  journal.clearFailures(name, "current");
+  call.key = `step/${name}`;
+  call.entry = { ...reopened(call.entry), since: call.entry.since };
+  await journal.flush();
+  await save(run, call, step, returned);
+}

@@ -1,0 +1,228 @@
+import type { Timer } from "@d-engine/core";
+import { JobCanceledError } from "../../api/job-errors.js";
+import { parseEntryKey } from "../../store/journal-entry.js";
+import type { Call } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import { type EndedWait, isBlocking } from "./open-waits.js";
+import { skippedCall } from "./replay-check.js";
+
+/** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
+const lastResortMs = 1_000;
+
+/**
+ * Makes the next move of a run whenever its handler has finished reacting. The first that applies:
+ *
+ * 1. Deliver the next outcome in the journal's order.
+ * 2. Let gated calls start, and append the wait that has ended first to the journal.
+ * 3. Wait for a call that a replay lacks, or for the running steps.
+ * 4. Deliver a graceful cancellation.
+ * 5. Pause the job, or hand it back if the worker is closing.
+ */
+export class Scheduler {
+  readonly #run: HandlerRun;
+  /** Ends the wait for missing calls. */
+  #patience: Timer | undefined;
+
+  constructor(run: HandlerRun) {
+    this.#run = run;
+  }
+
+  /** Whether a call must not start its work before the next move. */
+  mustGate(call: Call): boolean {
+    const { state, order, port, isCanceling } = this.#run;
+    if (call.entry.isNested) return false;
+    if (state !== "running") return state === "abandoned" || isCanceling;
+    return isCanceling || order.missing.size > 0 || port.notices.isClosing;
+  }
+
+  advance(): void {
+    const run = this.#run;
+    const { order, waits, journal } = run;
+    if (run.state === "abandoned") return;
+    if (run.state === "running" && waits?.receivers.traceNew(run.progress))
+      return run.advanceSoon();
+    const next = run.state === "ended" ? order.queue[0] : order.next();
+    if (next?.outcome !== undefined) return this.#deliver(next);
+    if (run.state === "ended") return;
+    const lacksCalls = this.#awaitMissing();
+    if (run.gated.size > 0) this.#openGates();
+    waits?.update();
+    if (waits?.isChecking === false && this.#endFirstWait()) return;
+    const isIdle = !lacksCalls && !waits?.isChecking && run.busy.size === 0;
+    if (isIdle && this.#actOnIdle()) return;
+    if (!journal.isSaved && !(waits?.isChecking && run.busy.size === 0)) this.#flush();
+  }
+
+  /** The steps that a handler has called before its end still run. */
+  stop(): void {
+    const run = this.#run;
+    this.#stopWaiting();
+    for (const call of run.gated.keys()) if (!this.mustGate(call)) this.#open(call);
+  }
+
+  get #canLeave(): boolean {
+    const { open, task } = this.#run;
+    return !task.isHolding && [...open].every(({ enclosure }) => enclosure === undefined);
+  }
+
+  #deliver(call: Call): void {
+    const run = this.#run;
+    const isChecked = run.check !== undefined && run.state === "running" && run.busy.size === 0;
+    if (isChecked && call.isFresh && !call.key.startsWith("failure/") && this.#canLeave)
+      return run.restart();
+    if (!call.entry.isInserted) this.#stopWaiting();
+    run.deliver(call);
+  }
+
+  #stopWaiting(): void {
+    this.#patience?.cancel();
+    this.#patience = undefined;
+  }
+
+  /** Returns whether any call is held up by one that the handler has not made yet. */
+  #awaitMissing(): boolean {
+    const run = this.#run;
+    const { order, journal } = run;
+    let patienceMs = 0;
+    if (order.missing.size > 0) {
+      for (const call of run.open) {
+        if (run.busy.has(call)) continue;
+        const ownMs = order.patienceFor(call);
+        patienceMs = Math.max(patienceMs, ownMs);
+        if (ownMs > 0 || call.isKnown || call.outcome || call.entry.isInserted) continue;
+        call.update({ isInserted: true });
+        if (run.waits?.has(call)) journal.set(call.key, call.entry);
+      }
+    }
+    // The missing calls may follow a step that a deploy has added.
+    if (patienceMs === 0 || this.#isInserting) this.#stopWaiting();
+    else this.#patience ??= run.port.clock.setTimer(patienceMs, () => this.#giveUpMissing());
+    return patienceMs > 0;
+  }
+
+  get #isInserting(): boolean {
+    const { busy, gated, isCanceling, port } = this.#run;
+    const starting = isCanceling || port.notices.isClosing ? [] : gated.keys();
+    return [...busy, ...starting].some(({ entry }) => entry.isInserted);
+  }
+
+  #giveUpMissing(): void {
+    const run = this.#run;
+    const [key] = run.order.missing.keys();
+    this.#patience = undefined;
+    if (key === undefined) return run.advanceSoon();
+    if (run.check !== undefined) return run.fail(skippedCall(key));
+    run.port.warn(
+      `it continues without step ${JSON.stringify(parseEntryKey(key).name)}, which an earlier run reached; ` +
+        "unless a deploy has changed the handler, move its reads and other slow work into steps",
+    );
+    run.order.missing.clear();
+    run.advanceSoon();
+  }
+
+  #openGates(): void {
+    const run = this.#run;
+    if (run.isCanceling || (run.port.notices.isClosing && this.#canLeave)) return;
+    for (const call of run.gated.keys()) if (run.order.patienceFor(call) === 0) this.#open(call);
+  }
+
+  #open(call: Call): void {
+    const { gated, busy } = this.#run;
+    gated.get(call)!();
+    gated.delete(call);
+    busy.add(call);
+  }
+
+  /** Returns whether it has made a move. */
+  #endFirstWait(): boolean {
+    const run = this.#run;
+    const { order, waits } = run;
+    const first = waits!.first((call) => order.patienceFor(call) === 0);
+    if (first === undefined || (run.isCanceling && !this.#precedesCancellation(first)))
+      return false;
+    if (first.end.message !== undefined) {
+      // An outcome ahead of the message may decide the race that its `receive` is in.
+      if (order.queue.some((call) => order.patienceFor(call) === 0)) return false;
+      if (waits!.receivers.retrace(first.wait.call, run.progress)) {
+        run.advanceSoon();
+        return true;
+      }
+    }
+    this.#endWait(first);
+    return true;
+  }
+
+  #endWait({ wait, end }: EndedWait): void {
+    this.#run.waits!.delete(wait.call, end);
+    wait.onEnd(end);
+    this.#run.advanceSoon();
+  }
+
+  #precedesCancellation({ wait: { call }, end }: EndedWait): boolean {
+    const { steps, cancellation } = this.#run.journal.loaded;
+    if (call.entry.isNested) return true;
+    if (!call.isKnown && steps.get(call.key)?.since === undefined) return false;
+    if (end.revision === undefined) return end.at <= cancellation!.at!;
+    return end.revision < cancellation!.revision;
+  }
+
+  /** Returns whether the journal's unsaved entries are taken care of. */
+  #actOnIdle(): boolean {
+    const run = this.#run;
+    const { pauser, gated } = run;
+    const blocking = run.waits?.all.filter(isBlocking) ?? [];
+    if (gated.size === 0 && blocking.length === 0) return false;
+    if (run.isCanceling) {
+      const isNew =
+        gated.size > 0 || blocking.some(({ call }) => call.entry.after === run.order.last);
+      if (pauser.hasRested(isNew ? 0 : lastResortMs)) this.#cancelOpenCalls();
+      return false;
+    }
+    const receiver = run.waits?.lastResort();
+    const restMs = Math.max(pauser.lingerMs, receiver === undefined ? 0 : lastResortMs);
+    const handsBack = run.port.notices.isClosing && (gated.size > 0 || restMs > 0);
+    if (restMs > 0 && !handsBack && !pauser.hasRested(restMs)) return false;
+    if (receiver !== undefined && !handsBack) this.#endWait(receiver);
+    else if (this.#canLeave) return !pauser.hasRested(0) || this.#pause(handsBack);
+    // Nothing reports the release of a lock.
+    else if (pauser.hasRested(lastResortMs)) {
+      pauser.onActivity();
+      run.advanceSoon();
+    }
+    return false;
+  }
+
+  /** Returns false if the journal must be flushed first. */
+  #pause(handsBack: boolean): boolean {
+    const run = this.#run;
+    const entries = run.journal.takeForPause();
+    if (entries === undefined) return false;
+    const waits = handsBack ? [] : run.waits!.all;
+    run.leave("abandoned");
+    run.pauser.pause(waits, entries, run.journal.loaded);
+    return true;
+  }
+
+  /** No step is running, so the handler knows all that it has to undo. */
+  #cancelOpenCalls(): void {
+    const run = this.#run;
+    run.journal.hasCanceled = true;
+    run.gated.clear();
+    for (const call of [...run.open]) {
+      run.waits?.delete(call);
+      run.record(
+        call,
+        { threw: "cancellation" },
+        { error: new JobCanceledError(run.port.attempt.id) },
+      );
+    }
+  }
+
+  #flush(): void {
+    const run = this.#run;
+    run.journal.flush().then(
+      () => run.advanceSoon(),
+      (error: unknown) => run.fail(error),
+    );
+  }
+}

@@ -1,0 +1,65 @@
+import { NEVER } from "../../store/job-record.js";
+import { type Call, INSIDE_STEP, refused, refusing } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import { type Moment, momentOf } from "./open-waits.js";
+
+/** A wait under a lock or inside a step keeps the job in its slot, so it may last only this long. */
+const enclosedMsMax = 5_000;
+const olderWorkersPollMs = 5_000;
+
+/**
+ * Replays the outcome of a sleep or of a wait for a signal or message, or starts to wait. `deadlineOf`
+ * validates the arguments, and is called only the first time that the job gets here.
+ */
+export async function reachWait(
+  run: HandlerRun,
+  call: Call,
+  deadlineOf: (now: number) => number,
+): Promise<void> {
+  const { steps, messages } = run.journal.loaded;
+  const kind = call.kind as "sleep" | "signal" | "message";
+  const outcomeOf = (message: number | undefined) => ({
+    value: message === undefined ? steps.get(call.key)?.result : messages[message]!.result,
+  });
+  if (call.entry.order !== undefined) return run.replay(call, outcomeOf(call.entry.message));
+  const stored = steps.get(call.key);
+  const end = momentOf(stored);
+  let until = call.entry.until ?? stored?.until;
+  if (until === undefined && stored?.since === undefined) {
+    const now = run.now();
+    until = Math.max(now, Math.min(NEVER, Math.ceil(refusing(() => deadlineOf(now)))));
+  }
+  until ??= NEVER;
+  if (end === undefined || stored?.since === undefined) refuseIfEnclosed(call, until - run.now());
+  if (kind === "message" && run.port.notices.hasOlderWorkers) await outlastOlderWorkers(run, call);
+  if (call.entry.until === undefined) {
+    call.update({ until, since: stored?.since ?? call.entry.since });
+    run.journal.set(call.key, call.entry);
+  }
+  const onEnd = ({ at, message }: Moment) => run.record(call, { at, message }, outcomeOf(message));
+  run.wait({ call, kind, until, end, onEnd });
+}
+
+/** Refuses a long wait at a point where the job cannot pause (rule: no-pause-while-holding). */
+export function refuseIfEnclosed({ enclosure, name }: Call, forMs: number): void {
+  if (enclosure === undefined || forMs <= enclosedMsMax) return;
+  const [where, advice] =
+    enclosure === INSIDE_STEP
+      ? ["inside a step", "move the wait out of the step's function"]
+      : [
+          `while it holds ${enclosure}`,
+          "wait before or after that, and use a group to run jobs one at a time",
+        ];
+  throw refused(
+    `the wait ${JSON.stringify(name)} may last longer than ${enclosedMsMax} ms, but a job cannot pause ${where}; ${advice}`,
+  );
+}
+
+/** Holds a call back while the queue has a worker that would ignore its entry. */
+export async function outlastOlderWorkers(run: HandlerRun, call: Call): Promise<void> {
+  const feature = call.kind === "step" ? "attempts for steps" : "receive";
+  const why = `the queue has a worker older than 0.5.0, which does not support ${feature}; upgrade or stop that worker`;
+  run.port.warn(`it is held back, because ${why}`);
+  while (run.port.notices.hasOlderWorkers)
+    await run.hold(call, { kind: "backoff", until: run.now() + olderWorkersPollMs, why });
+}
