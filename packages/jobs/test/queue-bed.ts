@@ -65,3 +65,22 @@ export const CLUSTER_FAULTS = [
 
 export const forever = () => new Promise<never>(() => undefined);
 export const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
+
+/** Returns a client whose date is `skewMs` ahead. */
+export function skewedClient(cluster: SimulatedCluster, skewMs: number) {
+  const { clock } = cluster;
+  // A client keeps the clock that the cluster has when it is made.
+  Reflect.set(cluster, "clock", {
+    // Each clock makes its ids unique by the time at which it first does so.
+    nowMs: (
+      (offsetMs) => () =>
+        clock.nowMs() + offsetMs
+    )(cluster.random.between(0, 1e6)),
+    wallMs: () => clock.wallMs() + skewMs,
+    setTimer: clock.setTimer.bind(clock),
+    defer: clock.defer.bind(clock),
+  });
+  const client = cluster.client();
+  Reflect.set(cluster, "clock", clock);
+  return client;
+}

@@ -1,0 +1,27 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { seed as firstSeed } from "../../../../tools/checks/seed.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
+import { simulate } from "../../../testing/src/index.js";
+import { CLUSTER_FAULTS, numbers } from "../queue-bed.js";
+import { Trial } from "./trial.js";
+
+/** The simulator's checks scan all keys, so many small trials are faster than a few large ones. */
+const handlersPerSeed = 4;
+const handlers = Number(process.env.HANDLERS ?? repeats(600));
+
+it.each(numbers(Math.ceil(handlers / handlersPerSeed)).map((at) => firstSeed + at))(
+  `takes the path of a straight run, with SEED=%i HANDLERS=${handlersPerSeed}`,
+  async (seed) => {
+    const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    onTestFinished(() => warnings.mockRestore());
+    const shape = seed % 10 === 0 ? { nodes: 3, faults: CLUSTER_FAULTS } : { nodes: 1 };
+    let problems: string[] | undefined;
+    await simulate(
+      { seed, electionTimeoutMs: 400, virtualMsMax: 900_000, ...shape },
+      async (cluster) => {
+        problems = await new Trial(cluster).run(handlersPerSeed);
+      },
+    );
+    expect(problems).toEqual([]);
+  },
+);
