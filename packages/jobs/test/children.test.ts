@@ -1,8 +1,8 @@
 import { transact } from "@d-engine/coordination";
 import { expect, it } from "vitest";
-import { type JobFailedError, PermanentFailure, queue } from "../src/index.js";
+import { type Job, type JobFailedError, PermanentFailure, queue } from "../src/index.js";
 import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
 
 const each = (all: readonly unknown[]) => all.map((data) => ({ data }));
 
@@ -167,3 +167,112 @@ it("does not wait for children that have ended before the parent gave up its slo
   });
   expect(await jobs.result((await jobs.add(null)).id)).toBe("done");
 });
+
+it.each([
+  { names: ["bob", "ann"], reason: "the data differs" },
+  { names: ["ann"], reason: "there are 1 jobs, but 2" },
+])("fails, even in a try block, if a replay lists $names", async ({ names, reason }) => {
+  const { jobs, onError } = await testQueue();
+  const lists = [["ann", "bob"], names];
+  jobs.work((job) => job.data ?? job.children("all", jobs, each(lists.shift()!)).catch(String), {
+    onError,
+  });
+  await expect(jobs.result((await jobs.add(null)).id)).rejects.toThrow(reason);
+});
+
+/** Fails a parent while one child runs a step, and another waits for a grandchild that sleeps. */
+async function failFamily(bed: QueueBed) {
+  const family = { charges: [] as string[], ids: new Set<string>(), isDown: true };
+  const handler = async (job: Job<unknown>) => {
+    const { data } = job;
+    family.ids.add(job.id);
+    if (data === null)
+      return await Promise.all(["bad", "slow", "nested"].map((one) => job.child(one, "q", one)));
+    await job.step("charge", async () => {
+      family.charges.push(String(data));
+      await bed.cluster.advance({ slow: 3_000, bad: 500 }[String(data)] ?? 0);
+    });
+    if (data === "bad" && family.isDown) throw new PermanentFailure("down");
+    if (data === "grandchild") await job.sleep("nap", 6_000);
+    return data === "nested" ? await job.child("inner", "q", "grandchild") : data;
+  };
+  bed.work(handler, { concurrency: 4 });
+  await bed.jobs.add(null, { id: "parent" });
+  await expect(bed.jobs.result("parent")).rejects.toThrow("down");
+  family.isDown = false;
+  return family;
+}
+
+it.each([0, 500, 4_000])(
+  "keeps the ids and steps of all descendants for a retry after %i ms",
+  (ms) =>
+    withQueue(async (bed) => {
+      const { charges, ids } = await failFamily(bed);
+      await bed.cluster.advance(ms);
+      await bed.jobs.retry("parent");
+      expect(await bed.jobs.result("parent")).toEqual(["bad", "slow", "grandchild"]);
+      expect([charges.length, ids.size]).toEqual([4, 5]);
+    })(),
+);
+
+it(
+  "takes the result of a child that was retried on its own, and has been removed since",
+  withQueue(async (bed) => {
+    const { charges } = await failFamily(bed);
+    const { id } = (await bed.jobs.list("failed")).jobs.find(({ data }) => data === "bad")!;
+    await bed.jobs.retry(id);
+    await bed.jobs.result(id);
+    await bed.jobs.remove(id);
+    await bed.jobs.retry("parent");
+    expect([await bed.jobs.result("parent"), charges.length]).toEqual([
+      ["bad", "slow", "grandchild"],
+      4,
+    ]);
+  }),
+);
+
+it.each(["removed", "trimmed", "retried from a step"])(
+  "leaves nothing of the descendants once their failed parent is %s",
+  (how) =>
+    withQueue(async (bed) => {
+      const { jobs, cluster } = bed;
+      const { ids } = await failFamily(bed);
+      await cluster.advance(4_000);
+      if (how === "removed") await jobs.remove("parent");
+      else if (how !== "trimmed") await jobs.retry("parent", { fromStep: "nested" });
+      await bed.drained();
+      await jobs.configure({ keep: { failed: { count: 0 }, completed: { count: 0 } } });
+      await cluster.advance(3_000);
+      expect((await bed.keys()).filter((key) => !key.startsWith("live/"))).toEqual([]);
+      expect(ids.size).toBe(how.startsWith("retried") ? 7 : 5);
+    })(),
+);
+
+it(
+  "waits without a slot or an attempt while the children's queue is full",
+  withQueue(async (bed) => {
+    const kids = queue(bed.client, "kids");
+    await kids.configure({ jobsMax: 3 });
+    await kids.add("other");
+    bed.work((job) => job.children("all", "kids", each(numbers(8))));
+    const { id } = await bed.jobs.add(null, { attempts: 1 });
+    await bed.cluster.advance(10_000);
+    expect((await bed.jobs.inspect(id))!.reason!.message).toContain(
+      "no room for 6 of the children",
+    );
+    expect((await kids.counts()).waiting).toBe(3);
+    kids.work((job) => job.data);
+    expect(await bed.jobs.result(id)).toEqual(numbers(8));
+  }),
+);
+
+it(
+  "drains a queue that is full of the children's own parents",
+  withQueue(async (bed) => {
+    await bed.jobs.configure({ jobsMax: 2 });
+    await bed.jobs.addMany(each([null, null]));
+    bed.work((job) => job.data ?? job.children("all", "q", each([1, 2])));
+    await bed.drained(10_000);
+    expect((await bed.jobs.counts()).completed).toBe(6);
+  }),
+);

@@ -3,7 +3,13 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { systemClock } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { JobFailedError, PermanentFailure, queue, type WorkOptions } from "../src/index.js";
+import {
+  JobFailedError,
+  PermanentFailure,
+  queue,
+  StepFailedError,
+  type WorkOptions,
+} from "../src/index.js";
 import { QueueStore } from "../src/store/queue-store.js";
 import { HOOK_MS_MAX } from "../src/worker/hook-limit.js";
 import { IDLE_MS_MAX, IsolatedHandlers } from "../src/worker/isolated/isolated-handlers.js";
@@ -78,6 +84,22 @@ const steps = `
   },
   later() { throw new RetryLater(3_600_000); },
   unstorable: () => 1n,`;
+
+const saga = `
+  async saga(job) {
+    const fail = ({ attempt }) => Promise.reject(new Error("attempt " + attempt));
+    const { message } = await job.step("card", fail).catch((error) => error);
+    const text = await job.receive("text");
+    // The job pauses here, and its handler continues.
+    const ask = () => job.step("ask", () => 1);
+    await Promise.race([job.waitFor("never"), new Promise((done) => setTimeout(done, 50)).then(ask)]);
+    await job.step("long", ({ signal }) => {
+      job.progress("long");
+      return new Promise((done) => signal.addEventListener("abort", () => done()));
+    });
+    const { name } = await job.sleep("nap", 1e9).catch((error) => error);
+    await job.step("undo", () => Promise.reject(new Error([message, text, name].join())));
+  },`;
 
 const transactions = `
   conflict(job) {
@@ -174,6 +196,20 @@ describe.each(["thread", "process"] as const)("a handler in a %s", (isolation) =
     await bed.worker.close();
     if (isolation === "process") expect(isAlive(where)).toBe(false);
     expect(bed.warnings).toEqual([]);
+  });
+
+  it("retries steps, receives messages, outlives an early pause, and is canceled gracefully", async () => {
+    const stepDefaults = { attempts: 2, backoff: { fixedMs: 5 } };
+    const checkReplay = isolation === "thread";
+    const bed = await start(fileWith(handlerWith(saga)), { isolation, stepDefaults, checkReplay });
+    const id = await bed.add({ do: "saga" }, { attempts: 5 });
+    await bed.jobs.post(id, "hello");
+    await bed.until(id, { progress: "long" });
+    await bed.jobs.cancel(id, { graceful: true });
+    const error = await bed.errorOf(id);
+    expect(error).toBeInstanceOf(StepFailedError);
+    expect(error.message).toMatch(/^step "undo" .* attempt 2,hello,JobCanceledError$/);
+    expect(await bed.jobs.get(id)).toMatchObject({ state: "failed", attempts: 1 });
   });
 
   it("is ended in a busy loop, and fails only its own attempt when it dies", async () => {

@@ -51,6 +51,8 @@ type KeyWrite = readonly [key: string, value: string | undefined];
 const partMax = 100;
 /** A step with up to this many characters may use the job reserve of a full store. */
 const leanStepChars = 400;
+/** The same for an entry, which may hold an error with its stack. */
+const leanEntryChars = 3_000;
 
 /** Writes for a running attempt. Each commit checks that the attempt still holds its job. */
 export class AttemptStore implements StepStore {
@@ -105,7 +107,7 @@ export class AttemptStore implements StepStore {
     const all = entries.map(([key, value]): KeyWrite => [keys.entry(this.#job.id, key), value]);
     return this.#inParts(partsOf(all), "the job's journal", async (writes) => {
       if (await this.#putAtOnce(writes)) return;
-      const isLean = writes.every(([, value = ""]) => value.length <= leanStepChars);
+      const isLean = writes.every(([, value = ""]) => value.length <= leanEntryChars);
       await this.#change(isLean, async ({ draft }) => {
         for (const [key, value] of writes) draft.set(key, value);
       });

@@ -119,6 +119,7 @@ export class HandlerRun {
       if (!call.entry.isNested) this.pauser.calls += 1;
       this.pauser.onActivity();
       void this.#drive(call, reach);
+      this.advanceSoon();
     } else {
       this.pauser.onContinued();
       if (this.state === "ended" || enclosure !== undefined)

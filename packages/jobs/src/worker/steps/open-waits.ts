@@ -49,6 +49,7 @@ export class OpenWaits {
   /** Nothing that had happened by this date is missing from the journal. */
   #checkedAt: number;
   #mustCheck = false;
+  #wasBusy = false;
   #pollMs = pollMs.first;
   #poll: Timer | undefined;
   #alarm: { readonly at: number; readonly timer: Timer } | undefined;
@@ -85,8 +86,11 @@ export class OpenWaits {
   }
 
   /** Ends the waits whose deadline has passed. It first reads the store if another could be earlier. */
-  update(): void {
+  update(isIdle: boolean): void {
     if (this.isChecking) return;
+    // A pause would notice the news too, but at the cost of a replay.
+    this.#mustCheck ||= isIdle && this.#wasBusy;
+    this.#wasBusy = !isIdle;
     const now = dateMsOf(this.#host.port.clock);
     const { wokenAt = 0 } = this.#host.port.terms;
     const open = this.all.filter(({ end }) => end === undefined);

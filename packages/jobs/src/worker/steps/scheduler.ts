@@ -29,10 +29,11 @@ export class Scheduler {
 
   /** Whether a call must not start its work before the next move. */
   mustGate(call: Call): boolean {
-    const { state, order, port, isCanceling } = this.#run;
+    const { state, order, port, gated, isCanceling } = this.#run;
     if (call.entry.isNested) return false;
     if (state !== "running") return state === "abandoned" || isCanceling;
-    return isCanceling || order.missing.size > 0 || port.notices.isClosing;
+    // Calls start in the order in which they were made.
+    return isCanceling || gated.size > 0 || order.missing.size > 0 || port.notices.isClosing;
   }
 
   advance(): void {
@@ -46,7 +47,7 @@ export class Scheduler {
     if (run.state === "ended") return;
     const lacksCalls = this.#awaitMissing();
     if (run.gated.size > 0) this.#openGates();
-    waits?.update();
+    waits?.update(run.busy.size === 0);
     if (waits?.isChecking === false && this.#endFirstWait()) return;
     const isIdle = !lacksCalls && !waits?.isChecking && run.busy.size === 0;
     if (isIdle && this.#actOnIdle()) return;

@@ -1,0 +1,267 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { once } from "node:events";
+import type { EngineClient } from "@d-engine/client";
+import { acquireLock, transact, tryLock, withLock } from "@d-engine/coordination";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { type Job, queue } from "../src/index.js";
+import { gate, testQueue } from "./engine-bed.js";
+import { numbers, type QueueBed, skewedClient, withQueue } from "./queue-bed.js";
+
+const dayMs = 86_400_000;
+
+beforeEach(() => {
+  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  return () => warnings.mockRestore();
+});
+
+describe("a pause that has come too early", () => {
+  const asking = (bed: QueueBed) => (job: Job<unknown>) => {
+    const ask = () => job.step("ask", () => bed.jobs.send(job.id, "answer", "yes"));
+    return Promise.all([job.waitFor("answer"), bed.cluster.advance(4_000).then(ask)]);
+  };
+
+  it(
+    "costs one restart and no attempt",
+    withQueue(async (bed) => {
+      const worker = bed.work(asking(bed));
+      const { id } = await bed.jobs.add(null, { attempts: 1 });
+      expect(await bed.jobs.result(id, { timeoutMs: 11_000 })).toEqual(["yes", true]);
+      expect(worker.stats.claimed).toBe(2);
+    }),
+  );
+
+  it(
+    "ends although its worker has died",
+    withQueue(async (bed) => {
+      const { client } = bed.work(asking(bed));
+      const { id } = await bed.jobs.add(null, { attempts: 1 });
+      await bed.cluster.advance(3_500);
+      await client.close();
+      bed.work(asking(bed));
+      expect(await bed.jobs.result(id, { timeoutMs: 30_000 })).toEqual(["yes", true]);
+    }),
+  );
+
+  it(
+    "is not suspected of a job that has slept for a while",
+    withQueue(async (bed) => {
+      const first = bed.work((job) => job.sleep("nap", dayMs));
+      await bed.jobs.add(null);
+      await bed.cluster.advance(3_000);
+      await first.close();
+      const second = bed.work((job) => job.sleep("nap", dayMs));
+      await bed.cluster.advance(3_000);
+      expect([first.stats.claimed, second.stats.claimed]).toEqual([1, 0]);
+    }),
+  );
+
+  it(
+    "does not repeat forever for a handler that reacts to the abort of its signal",
+    withQueue(async (bed) => {
+      const worker = bed.work((job) => Promise.race([job.waitFor("a"), once(job.signal, "abort")]));
+      const { id } = await bed.jobs.add(null);
+      await bed.cluster.advance(20_000);
+      expect([(await bed.jobs.get(id))!.state, worker.stats.claimed]).toEqual(["delayed", 3]);
+    }),
+  );
+});
+
+describe("a wait where the job cannot pause", () => {
+  type Enclose = (
+    client: EngineClient,
+    job: Job<unknown>,
+    work: () => Promise<void>,
+  ) => Promise<void>;
+  it.each<[string, Enclose]>([
+    ["while it holds a lock", (client, _, work) => withLock(client, "l", work)],
+    ["while it holds a transaction", (client, _, work) => transact(client, work)],
+    ["inside a step", (_, job, work) => job.step("outer", work)],
+    [
+      "while it holds a lock",
+      async (client, _, work) => {
+        await using _lock = await acquireLock(client, "l");
+        await work();
+      },
+    ],
+  ])("keeps the slot if it is short, and otherwise fails: %s", async (where, enclose) => {
+    const { jobs, client, onError } = await testQueue();
+    const handler = (job: Job<number>) =>
+      enclose(client, job, async () => {
+        await client.put("other", "work");
+        await job.sleep("nap", job.data);
+      });
+    const worker = jobs.work(handler, { onError });
+    await jobs.result((await jobs.add(20)).id);
+    await expect(jobs.result((await jobs.add(dayMs)).id)).rejects.toThrow(`cannot pause ${where}`);
+    await using lock = await tryLock(client, "l");
+    expect([lock?.isHeld, worker.stats.claimed]).toEqual([true, 2]);
+  });
+
+  it(
+    "releases a lock that another branch held when the job paused",
+    withQueue(async (bed) => {
+      const locked = async (job: Job<unknown>) => {
+        await bed.cluster.advance(100);
+        return await job.step("work", () => "done");
+      };
+      bed.work((job) =>
+        Promise.race([job.waitFor("stop"), withLock(bed.client, "l", () => locked(job))]),
+      );
+      expect(await bed.jobs.result((await bed.jobs.add(null)).id, { timeoutMs: 5_000 })).toBe(
+        "done",
+      );
+    }),
+  );
+});
+
+describe("a paused job", () => {
+  it("leaves nothing in the async context of the next, whose steps keep their own", async () => {
+    const { jobs } = await testQueue();
+    const tenant = new AsyncLocalStorage<string>();
+    const [, next] = await jobs.addMany([{ data: "acme" }, { data: null }]);
+    jobs.work(async (job) => {
+      if (job.data === null)
+        return [
+          tenant.getStore(),
+          await tenant.run("own", () => job.step("a", () => tenant.getStore())),
+        ];
+      tenant.enterWith(job.data);
+      return await job.sleep("nap", dayMs);
+    });
+    expect(await jobs.result(next!.id).finally(() => tenant.disable())).toEqual([null, "own"]);
+  });
+
+  it("resumes before newer jobs of its priority, at any signal", async () => {
+    const { jobs, until } = await testQueue();
+    const order: string[] = [];
+    let signal = "old name";
+    jobs.work(async (job) => order.push(job.data ?? (await job.waitFor(signal))));
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    await jobs.pause();
+    const [newer] = await jobs.addMany([{ data: "newer" }, { data: "urgent", priority: -1 }]);
+    signal = "new name";
+    await jobs.send(id, signal, "paused");
+    await jobs.resume();
+    await jobs.result(newer!.id);
+    expect(order).toEqual(["urgent", "paused", "newer"]);
+  });
+
+  it("is woken with the same number of changes, however many waits it has", async () => {
+    const { jobs, client, until } = await testQueue();
+    jobs.work((job) => Promise.all(numbers(job.data).map((at) => job.waitFor(`vote ${at}`))));
+    const changed: number[] = [];
+    for (const count of [3, 300]) {
+      const { id } = await jobs.add(count);
+      await until(id, "delayed");
+      const { revision } = await client.range("any");
+      await jobs.send(id, "vote 1");
+      await until(id, "delayed");
+      const { entries } = await client.range({ prefix: "_coordination/jobs/q/step/" });
+      changed.push(entries.filter(({ modRevision }) => modRevision > revision).length);
+    }
+    expect(changed).toEqual([2, 2]);
+  });
+
+  it("does not check the arguments of a wait again, and takes a past time as over", async () => {
+    const { jobs, engine, until } = await testQueue();
+    const dates = [new Date(Date.now() + dayMs).toISOString(), "invalid"];
+    jobs.work(async (job) => {
+      await job.sleepUntil("launch", dates.shift()!);
+      return [await job.sleep("past", -5), await job.waitFor("late", { timeoutMs: -5 })];
+    });
+    const dueAt = Date.parse(dates[0]!);
+    const { id } = await jobs.add(null);
+    expect((await until(id, "delayed")).runAt).toBe(dueAt);
+    await engine.skipTime(dayMs);
+    expect(await jobs.result(id)).toEqual([null, null]);
+  });
+
+  it(
+    "gives a race to the signal that was stored first, whatever its sender's clock says",
+    withQueue(async (bed) => {
+      const { id } = await bed.jobs.add(null);
+      await queue(skewedClient(bed.cluster, dayMs), "q").send(id, "b", "first");
+      await bed.jobs.send(id, "a", "second");
+      bed.work((job) => Promise.race([job.waitFor("a"), job.waitFor("b")]));
+      expect(await bed.jobs.result(id)).toBe("first");
+    }),
+  );
+
+  it.each(["slow work", "a new step", "a removed step"])(
+    "keeps the winner of a race despite %s",
+    (change) =>
+      withQueue(async (bed) => {
+        let isReplay = false;
+        const branch = async (job: Job<unknown>) => {
+          if (change === "slow work") await bed.cluster.advance(isReplay ? 3_000 : 10);
+          if (change === "a new step" && isReplay)
+            await job.step("new", () => bed.cluster.advance(3_000));
+          if (change === "a removed step" && !isReplay) await job.step("old", () => undefined);
+          return await job.step("work", () => "in time");
+        };
+        bed.work(async (job) => [
+          await Promise.race([branch(job), job.sleep("limit", 1_000)]),
+          await job.waitFor("go"),
+        ]);
+        const { id } = await bed.jobs.add(null);
+        await bed.cluster.advance(4_000);
+        isReplay = true;
+        await bed.jobs.send(id, "go");
+        expect(await bed.jobs.result(id, { timeoutMs: 4_000 })).toEqual(["in time", null]);
+      })(),
+  );
+});
+
+it("hands a job back before its next step when the worker closes", async () => {
+  const { jobs } = await testQueue();
+  const [started, closing] = [gate(), gate()];
+  const ran: string[] = [];
+  const handler = (worker: string) => async (job: Job<unknown>) => {
+    for (const name of ["a", "b"]) {
+      await job.step(name, () => {
+        ran.push(`${worker} ${name}`);
+        started.open();
+        return closing.opened;
+      });
+    }
+  };
+  const old = jobs.work(handler("old"));
+  const { id } = await jobs.add(null, { attempts: 1 });
+  await started.opened;
+  await Promise.all([old.close(), closing.open()]);
+  jobs.work(handler("new"));
+  await jobs.result(id);
+  expect(ran).toEqual(["old a", "new b"]);
+});
+
+describe("checkReplay", () => {
+  it.each<[string, (job: Job<unknown>, run: number) => unknown]>([
+    ['it reached "2"', (job, run) => job.step(String(run), () => 0)],
+    ['it did not reach "a"', (job, run) => run === 1 && job.step("a", () => 0)],
+    [
+      'it reached "1"',
+      (job, run) => Promise.all(numbers(run).map((at) => job.step(`${at}`, () => 0))),
+    ],
+    ['it did not reach "1"', (job, run) => job.sleep(String(run), 500)],
+    ["the data differs", (job, run) => job.data === null && job.child("a", "q", run)],
+  ])("fails a job because %s", (reason, handler) =>
+    withQueue(async (bed) => {
+      let runs = 0;
+      bed.work((job) => Promise.allSettled([handler(job, ++runs)]), { checkReplay: true });
+      await expect(bed.jobs.result((await bed.jobs.add(null)).id)).rejects.toThrow(reason);
+    })(),
+  );
+
+  it("starts a correct handler again after every step, and runs each step once", async () => {
+    const { jobs } = await testQueue();
+    let [runs, steps] = [0, 0];
+    const handler = async (job: Job<string[]>) => {
+      runs += 1;
+      while (job.data.length > 0) await job.step(job.data.pop()!, () => ++steps);
+    };
+    jobs.work(handler, { checkReplay: true });
+    await jobs.result((await jobs.add(["a", "b", "c"], { attempts: 1 })).id);
+    expect([runs, steps]).toEqual([4, 3]);
+  });
+});
