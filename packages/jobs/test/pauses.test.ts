@@ -213,6 +213,38 @@ describe("a paused job", () => {
   );
 });
 
+it.each(["signal", "message", "child", "cancellation"])(
+  "misses no %s that comes just as its job pauses",
+  (kind) =>
+    withQueue(async (bed) => {
+      const { jobs, cluster } = bed;
+      queue<number>(bed.client, "kids").work(({ data }) => cluster.advance(data));
+      const started = new Set<string>();
+      const act = (id: string) =>
+        kind === "signal"
+          ? jobs.send(id, "a")
+          : kind === "message"
+            ? jobs.post(id)
+            : jobs.cancel(id, { graceful: true });
+      const { client } = bed.work(async (job) => {
+        if (kind === "child") return await job.child("a", "kids", job.data);
+        if (!started.has(job.id)) void cluster.advance(Number(job.data)).then(() => act(job.id));
+        started.add(job.id);
+        return await (kind === "message" ? job.receive("a") : job.waitFor("a")).catch(String);
+      });
+      // Slow responses widen the gaps between the worker's reads and its commit.
+      for (const method of ["range", "getMulti"] as const) {
+        const read = client[method].bind(client) as (...given: unknown[]) => Promise<never>;
+        client[method] = (...given: unknown[]) => read(...given).finally(() => cluster.advance(30));
+      }
+      for (const at of numbers(10))
+        await jobs.result((await jobs.add(12 * at, { backoff: { fixedMs: 0 } })).id, {
+          timeoutMs: 1_500,
+        });
+      expect((await jobs.counts()).completed).toBe(10);
+    })(),
+);
+
 it("hands a job back before its next step when the worker closes", async () => {
   const { jobs } = await testQueue();
   const [started, closing] = [gate(), gate()];

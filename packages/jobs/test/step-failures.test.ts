@@ -93,6 +93,16 @@ describe("a step with attempts", () => {
     }),
   );
 
+  it("does not fall back to another step if only its result cannot be stored", async () => {
+    const { jobs, onError } = await testQueue();
+    jobs.work((job) => job.step("card", () => 1n, { attempts: 3 }).catch(() => "wallet"), {
+      onError,
+    });
+    await expect(jobs.result((await jobs.add(null)).id)).rejects.toThrow(
+      "cannot be stored as JSON",
+    );
+  });
+
   it("keeps its inner steps, and continues in a full store", async () => {
     const { jobs, client } = await testQueue({ storeBytesMax: 2 * 1024 * 1024 });
     const { calls, step } = services({ second: 1 });

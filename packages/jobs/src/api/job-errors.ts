@@ -131,7 +131,7 @@ const cancellation = Symbol.for("d-engine.job-canceled");
  * try {
  *   await job.waitFor("approved");
  * } catch (error) {
- *   if (error instanceof JobCanceledError) await job.step("notify", () => send(job.data));
+ *   if (error instanceof JobCanceledError) await job.step("notify", () => sendReport());
  *   throw error;
  * }
  */

@@ -92,11 +92,11 @@ export class OpenWaits {
     this.#mustCheck ||= isIdle && this.#wasBusy;
     this.#wasBusy = !isIdle;
     const now = dateMsOf(this.#host.port.clock);
-    const { wokenAt = 0 } = this.#host.port.terms;
+    const { wokenAt } = this.#host.port.terms;
     const open = this.all.filter(({ end }) => end === undefined);
     const external = open.filter(isExternal);
     const due = open.filter(
-      ({ until, call }) => until <= now || (call.isKnown && until <= wokenAt),
+      ({ until, call }) => until <= now || (call.isKnown && until === wokenAt),
     );
     // A signal may still arrive, so the store must decide that its wait has timed out.
     const isUnsure = ({ kind, until }: Wait) => kind === "signal" || until >= this.#checkedAt;

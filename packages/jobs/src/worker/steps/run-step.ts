@@ -48,11 +48,17 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
       await run.hold(call, { kind: "backoff", until, why: whyBackoff(call) });
     const admission = run.admit(call);
     if (admission !== undefined) await admission;
+    let hasReturned = false;
     try {
-      return await save(run, call, step, await perform(run, call, step));
+      const returned = await perform(run, call, step);
+      hasReturned = true;
+      return await save(run, call, step, returned);
     } catch (error) {
       // The step has not failed by itself if the attempt is over.
       if (run.port.signal.aborted || run.port.isOver) throw error;
+      // The work is done but its result is invalid. The handler must not take that for a failure.
+      if (hasReturned && call.entry.order === undefined && attempts !== undefined)
+        return run.fail(error);
       run.withdraw(call);
       // The cancellation has aborted its signal, and will take the place of this error.
       if (run.isCanceling && !call.entry.isNested) continue;
