@@ -83,7 +83,10 @@ process, and \`connect\` returns a client for a server or a cluster. Both are an
     imports: ["queue"],
     first: [
       section("Add and run jobs", "queue Queue Job Worker"),
-      section("Failures", "PermanentFailure RetryLater JobFailedError"),
+      section(
+        "Failures",
+        "PermanentFailure RetryLater JobFailedError StepFailedError JobCanceledError",
+      ),
       section("Common options", "JobOptions WorkOptions QueueOptions QueueSettings"),
     ],
     last: [],
