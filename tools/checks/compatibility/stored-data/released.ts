@@ -23,8 +23,8 @@ export async function loadReleased(checkout: string): Promise<Released> {
 
 /** Loads the job libraries of a release since 0.3.0, with the BullMQ that it was tested with. */
 export async function loadJobPackages(checkout: string): Promise<JobPackages> {
-  // Resolve from `tools`, because at the root "d-engine" is the root package.
-  const require = createRequire(join(resolve(checkout), "tools", "package.json"));
+  // Elsewhere "d-engine" is the root package, whose queues send no exchanges to a workspace's client.
+  const require = createRequire(join(resolve(checkout), "packages", "d-engine", "package.json"));
   const load = (name: string) => import(pathToFileURL(require.resolve(name)).href);
   return {
     queue: (await load("d-engine/jobs")).queue,
