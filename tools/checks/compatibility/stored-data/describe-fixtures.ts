@@ -14,6 +14,7 @@ import {
   countSystemRecords,
   type Expectation,
   findBackup,
+  isConfirmed,
   locksReleased,
   nodesReady,
   readAddresses,
@@ -71,6 +72,8 @@ export class Fixture {
   /** Each directory's startup count at the time it was packed. */
   packedStarts: readonly (number | undefined)[] = [];
   readonly #folder: string;
+  /** Whether the directories were packed in format 2. */
+  #hasFormat2 = false;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -94,7 +97,10 @@ export class Fixture {
     this.configs = await this.unpackTo(this.temporary);
     this.packedStarts = this.starts;
     const backup = findBackup(join(this.temporary, "1"));
-    if (backup !== undefined) await this.#expectRestored(backup, nowMs);
+    this.#hasFormat2 = backup === undefined && storedFormat(this.configs[0]!.dataDir) === 2;
+    if (backup === undefined) return;
+    this.restoredMicros = nowMs * 1_000;
+    if (!this.expected.opening?.hasPieces) await this.#expectRestored(backup, nowMs);
   }
 
   /** A restore keeps the keys that the release kept, and every expiring key that has not ended. */
@@ -107,7 +113,6 @@ export class Fixture {
     expect(keys.filter(isLasting)).toEqual(content.keys.filter(isLasting));
     const leasesInAll = keys.filter((key) => !isLasting(key)).length;
     this.expected = { ...this.expected, content: { ...content, keys, leasesInAll } };
-    this.restoredMicros = nowMs * 1_000;
   }
 
   async unpackTo(folder: string): Promise<readonly packages.EngineConfig[]> {
@@ -120,10 +125,13 @@ export class Fixture {
 
   async open(): Promise<void> {
     this.engines = await startNodes(packages, this.configs);
-    if (this.expected.opening?.hasDeadHolders) await locksReleased(this.engines[0]!.client());
-    // An unpacked member is a copy, and refuses reads until its peers have confirmed it.
-    const isConfirmed = ({ localNode }: packages.EmbeddedEngine) =>
-      !localNode.health().reasons.some((reason) => reason.includes("is a copy"));
+    if (this.expected.opening?.hasDeadHolders) {
+      const client = this.engines[0]!.client();
+      await locksReleased(client);
+      // Leases are revoked one at a time, and the last ones may have no keys.
+      const { length } = this.expected.content.leases;
+      await vi.waitUntil(async () => (await client.leases()).length <= length, { timeout: 20_000 });
+    }
     await vi.waitUntil(() => this.engines.every(isConfirmed), { timeout: 20_000 });
     this.ownKeys = await Promise.all(this.engines.map(readOwnKeys));
     await nodesReady(this.engines);
@@ -132,6 +140,8 @@ export class Fixture {
 
   /** Resolves once every directory has format 2 and a checkpoint, which the next start loads. */
   async converted(): Promise<void> {
+    // Without a conversion, a member has no reason to take a checkpoint this early.
+    if (this.#hasFormat2) await Promise.all(this.engines.map(({ admin }) => admin.saveSnapshot()));
     const isConverted = ({ dataDir }: packages.EngineConfig) =>
       storedFormat(dataDir) === 2 && hasCheckpoint(dataDir);
     await vi.waitUntil(() => this.configs.every(isConverted), { timeout: 20_000 });

@@ -39,7 +39,7 @@ async function handle(name: string): Promise<object> {
   throw error;
 }
 
-async function until(condition: () => Promise<boolean>): Promise<void> {
+export async function until(condition: () => Promise<boolean>): Promise<void> {
   while (!(await condition())) await pause(pollMs);
 }
 

@@ -1,19 +1,23 @@
 import type { EngineClient } from "d-engine";
 import { fillJobs } from "./fill-jobs.js";
+import { fillSteps } from "./fill-steps.js";
 import { loadJobPackages, loadReleased } from "./released.js";
+import { openStepQueues } from "./step-handlers.js";
 import { SMALL } from "./stored-nodes.js";
 
 /**
  * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's
- * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs`, it fills the job
- * queues instead, and reports once when it has finished.
+ * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs` or `steps`, it fills
+ * job queues instead, and reports once when it has finished. `steps` also takes settings as JSON.
  */
 const callers = 8;
 const keysEach = 4;
+/** The later changes of `fillSteps` are only in the log. */
+const changesInSnapshot = 9;
 /** Far longer than any test: only the death of its holder can free the lock. */
 const lockTtlMs = 24 * 3_600_000;
 
-const [checkout = "", dataDir = "", role = ""] = process.argv.slice(2);
+const [checkout = "", dataDir = "", role = "", settings = "{}"] = process.argv.slice(2);
 
 async function writeForever(client: EngineClient, caller: number): Promise<void> {
   for (let count = 0; ; count += 1) {
@@ -30,6 +34,7 @@ const started = await Engine.start({
   ...SMALL,
   dataDir,
   ...(role === "jobs" && { logTailBytes: 0 }),
+  ...JSON.parse(settings),
 });
 const client = started.client();
 if (role === "host") {
@@ -39,6 +44,18 @@ if (role === "host") {
   await fillJobs(await loadJobPackages(checkout), client, () => started.admin.saveSnapshot());
   // Without the history, `expected.json` is a fraction of the size.
   await client.compact((await client.put("last", "one")).revision);
+  process.send?.("filled");
+} else if (role === "steps") {
+  // A stack trace would store the paths of the recording machine.
+  Error.stackTraceLimit = 0;
+  const backUp = async () => JSON.parse(settings).backupTo && (await started.admin.backUp());
+  const { queue } = await loadJobPackages(checkout);
+  await fillSteps(openStepQueues(queue, client), async (changes) => {
+    if (changes === changesInSnapshot) await started.admin.saveSnapshot();
+    await backUp();
+  });
+  await client.compact((await client.put("last", "one")).revision);
+  await backUp();
   process.send?.("filled");
 } else {
   if (role === "guest") await coordination.acquireLock(client, "job", { ttlMs: lockTtlMs });

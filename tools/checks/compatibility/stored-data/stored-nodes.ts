@@ -1,4 +1,5 @@
 import {
+  cpSync,
   createReadStream,
   createWriteStream,
   readdirSync,
@@ -38,6 +39,8 @@ export interface Expectation {
   readonly etcd?: object;
   /** The result of `readJobs`, and a time at which no delayed job was due yet. */
   readonly jobs?: { readonly recordedAt: number; readonly content: JobContent };
+  /** The result of `readSteps`, and a time at which no wait had ended yet. */
+  readonly steps?: { readonly recordedAt: number; readonly content: object };
 }
 
 export interface Opening {
@@ -49,6 +52,8 @@ export interface Opening {
   readonly hasDeadHolders?: boolean;
   /** The secret of an encrypted backup. */
   readonly backupKey?: string;
+  /** The backup continues in pieces after its full backup. None of its keys may expire. */
+  readonly hasPieces?: boolean;
 }
 
 export interface RepeatableWrite {
@@ -86,7 +91,7 @@ export async function unpackNodes(
   packages: Packages,
   packed: readonly Uint8Array[],
   { folder, addresses }: { readonly folder: string; readonly addresses: readonly string[] },
-  { etcd = false, offline = false, backupKey }: Opening = {},
+  { etcd = false, offline = false, backupKey, hasPieces }: Opening = {},
 ): Promise<readonly EngineConfig[]> {
   const nodes: EngineConfig[] = [];
   for (const [at, bytes] of packed.entries()) {
@@ -99,6 +104,14 @@ export async function unpackNodes(
   const file = first && findBackup(first.dataDir);
   if (file === undefined) return nodes;
   const dataDir = join(folder, "restored");
+  if (hasPieces) {
+    // Restore from a copy, because the engine adds its own backups to the target.
+    const backupTo = join(folder, "target");
+    cpSync(first!.dataDir, backupTo, { recursive: true });
+    const config = { ...first, dataDir, backupTo, backupKey, restoreIfEmpty: true };
+    await (await packages.EmbeddedEngine.start(config)).close();
+    return [{ ...first, dataDir }];
+  }
   const initialCluster = { 1: first!.listen! };
   await packages.restoreDirectory({
     file,
@@ -123,6 +136,11 @@ export async function startNodes(
   configs: readonly EngineConfig[],
 ): Promise<readonly EmbeddedEngine[]> {
   return await Promise.all(configs.map((config) => Engine.start(config)));
+}
+
+/** An unpacked member is a copy, and refuses reads until its peers have confirmed it. */
+export function isConfirmed({ localNode }: EmbeddedEngine): boolean {
+  return !localNode.health().reasons.some((reason) => reason.includes("is a copy"));
 }
 
 /** Resolves once all nodes serve requests. */

@@ -3,13 +3,16 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
 import { readEtcdContent } from "./etcd-content.js";
+import { until } from "./fill-jobs.js";
 import { readJobs } from "./job-content.js";
 import { packDirectory } from "./packed-directory.js";
 import { loadJobPackages, loadReleased, type Released } from "./released.js";
+import { openStepQueues, readSteps } from "./step-handlers.js";
 import { readContent, readOwnKeys } from "./store-content.js";
 import {
   countSystemRecords,
   type Expectation,
+  isConfirmed,
   locksReleased,
   nodesReady,
   readAddresses,
@@ -71,12 +74,13 @@ async function readBack(
   packed: readonly Uint8Array[],
   { released, checkout, addresses }: Settings,
   folder: string,
-  { opening = {}, hasJobs }: Written,
+  { opening = {}, hasJobs, hasSteps }: Written,
 ): Promise<Omit<Expectation, "repeatable" | "logins" | "acknowledged">> {
   const configs = await unpackNodes(released.engine, packed, { folder, addresses }, opening);
   const engines = await startNodes(released.engine, configs);
   try {
     if (opening.hasDeadHolders) await locksReleased(engines[0]!.client());
+    await until(async () => engines.every(isConfirmed));
     const own = await Promise.all(engines.map(readOwnKeys));
     await nodesReady(engines);
     const content = await readContent(engines[0]!);
@@ -94,6 +98,14 @@ async function readBack(
         jobs: {
           recordedAt: Date.now(),
           content: await readJobs(await loadJobPackages(checkout), engines[0]!.client()),
+        },
+      }),
+      ...(hasSteps && {
+        steps: {
+          recordedAt: Date.now(),
+          content: await readSteps(
+            openStepQueues((await loadJobPackages(checkout)).queue, engines[0]!.client()),
+          ),
         },
       }),
     };

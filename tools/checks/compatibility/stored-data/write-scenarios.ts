@@ -34,6 +34,8 @@ export interface Written extends Partial<Notes> {
   readonly opening?: Opening;
   /** Whether the store has the queues of `fill-jobs.ts`. */
   readonly hasJobs?: boolean;
+  /** Whether the store has the queues of `fill-steps.ts`. */
+  readonly hasSteps?: boolean;
 }
 
 interface Scenario {
@@ -61,6 +63,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "page-files": { since: "0.4.0", write: pageFiles },
   "page-files-with-jobs": { since: "0.4.0", write: pageFilesWithJobs },
   "linked-history": { since: "0.4.0", write: linkedHistory },
+  "killed-with-steps": { since: "0.4.0", write: killedWithSteps },
+  "continuous-backup": { since: "0.4.0", write: continuousBackup },
 };
 
 async function oneNode(
@@ -163,8 +167,27 @@ async function killedWithJobs({ checkout, folder }: ScenarioContext): Promise<Wr
   return { directories: [dataDir], hasJobs: true, opening: { hasDeadHolders: true } };
 }
 
-function forkNode(checkout: string, dataDir: string, role: string): ChildProcess {
-  return fork(join(import.meta.dirname, "killed-node-main.js"), [checkout, dataDir, role]);
+/** Kills a process whose jobs are paused at every kind of wait. */
+async function killedWithSteps({ checkout, folder }: ScenarioContext): Promise<Written> {
+  const dataDir = join(folder, "1");
+  await killAfter(1, forkNode(checkout, dataDir, "steps", { logTailBytes: 0 }));
+  return { directories: [dataDir], hasSteps: true, opening: { hasDeadHolders: true } };
+}
+
+/** An encrypted backup of the same jobs, most of which are only in its merged and plain pieces. */
+async function continuousBackup({ checkout, folder }: ScenarioContext): Promise<Written> {
+  const [backupTo, backupKey] = [join(folder, "backups"), "the key of this fixture"];
+  await killAfter(1, forkNode(checkout, join(folder, "1"), "steps", { backupTo, backupKey }));
+  for (const ending of [".0.log.enc", ".1.log.enc"]) {
+    if (readdirSync(backupTo).some((name) => name.endsWith(ending))) continue;
+    throw new Error(`the backup has no piece whose name ends with ${ending}`);
+  }
+  return { directories: [backupTo], hasSteps: true, opening: { backupKey, hasPieces: true } };
+}
+
+function forkNode(checkout: string, dataDir: string, role: string, settings = {}): ChildProcess {
+  const args = [checkout, dataDir, role, JSON.stringify(settings)];
+  return fork(join(import.meta.dirname, "killed-node-main.js"), args);
 }
 
 /** Kills a writer once it has reported `count` writes, and returns all that it reported. */

@@ -1,0 +1,169 @@
+import { join } from "node:path";
+import type { EngineClient } from "d-engine";
+import { type Queue, queue } from "d-engine/jobs";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { Fixture, fixturesOf } from "./describe-fixtures.js";
+import { HOUR_MS } from "./job-content.js";
+import { openStepQueues, readSteps, type StepQueues, stepHandler } from "./step-handlers.js";
+
+/** The fixtures that `fill-steps.ts` has filled. */
+const withSteps = ["killed-with-steps", "continuous-backup"];
+
+/** The node that the tests of one fixture share. Each test finishes only its own jobs. */
+interface Opened extends StepQueues {
+  readonly client: EngineClient;
+  readonly recordedAt: number;
+}
+
+/**
+ * Declares tests that finish the jobs that a release has paused, through the public API. `Date` is
+ * frozen at the time of the recording until a test moves it.
+ */
+export function describeSteps(version: string): void {
+  const names = fixturesOf(version).filter((name) => withSteps.includes(name));
+  describe.each(names)(`the jobs with steps of ${version}/%s`, (name) => {
+    const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
+    const { recordedAt, content } = fixture.expected.steps!;
+    const opened = { recordedAt } as Opened;
+    beforeAll(async () => {
+      await fixture.unpack();
+      await fixture.open();
+      const client = fixture.engines[0]!.client();
+      Object.assign(opened, { client }, openStepQueues(queue, client));
+    });
+    afterAll(() => fixture.remove());
+    beforeEach(() => void vi.useFakeTimers({ toFake: ["Date"], now: recordedAt }));
+    afterEach(() => void vi.useRealTimers());
+
+    it("are inspected as the release inspected them", async () => {
+      expect(await readSteps(opened)).toMatchObject(content);
+    });
+    testSignals(opened);
+    testChildren(opened);
+    testDedupeAndTimes(opened);
+  });
+}
+
+function testSignals(opened: Opened): void {
+  it("refuse a signal that they already have, or whose wait has timed out", async () => {
+    expect(await opened.flows.send("early", "early", "again")).toBe(false);
+    expect(await opened.flows.send("timed-out", "never", "late")).toBe(false);
+  });
+
+  it.each([
+    ["a wait without a timeout", "signal", "sent"],
+    ["a wait with a timeout", "timeout met", "sent"],
+    ["a wait that has timed out", "timed-out", [null, "sent"]],
+    ["a signal that came early", "early", ["sent", "early"]],
+    ["a race that its first wait has won", "race left", ["after left by old", "sent"]],
+    ["a race that its second wait has won", "race right", ["after right by old", "sent"]],
+  ])("continue after %s", async (_, id, middle) => {
+    expect(await opened.flows.send(id, "go", "sent")).toBe(true);
+    await expectFinish(opened, { [id]: resumed(middle) }, [`${id}: last`]);
+  });
+
+  it("decide a race that was still open", async () => {
+    const id = "race open";
+    for (const name of ["right", "go"]) await opened.flows.send(id, name, name);
+    const runs = [`${id}: after right`, `${id}: last`];
+    await expectFinish(opened, { [id]: resumed(["after right by new", "go"]) }, runs);
+  });
+
+  it("get their stored values, and do not repeat the writes of a step", async () => {
+    expect(await opened.client.getString("written-by-step")).toBe("once");
+    await opened.client.delete("written-by-step");
+    await opened.flows.send("values", "go", "sent");
+    const values = resumed([null, null, { list: [1.5, "значение"] }, "sent"]);
+    await expectFinish(opened, { values }, ["values: last"]);
+    expect(await opened.client.getString("written-by-step")).toBeUndefined();
+  });
+}
+
+function testChildren(opened: Opened): void {
+  it.each([
+    ["their only child", "child", "signal of child", resumed("sent")],
+    [
+      "the last of their children",
+      "children",
+      "signal 1 of children",
+      [ranBy("old", "plain 0 of children"), resumed("sent"), ranBy("old", "plain 2 of children")],
+    ],
+    ["the sibling of a failed child", "settled", "signal 1 of settled", ["rejected", "fulfilled"]],
+  ])("are woken by %s", async (_, id, child, middle) => {
+    await opened.pieces.send(await idOf(opened.pieces, child), "go", "sent");
+    await expectFinish(opened, { [id]: resumed(middle) }, [`${child}: last`, `${id}: last`]);
+  });
+
+  it("complete when a failed parent is retried, and run only its failed children", async () => {
+    await expect(opened.flows.result("failed")).rejects.toMatchObject({ name: "JobFailedError" });
+    expect(await opened.flows.retry("failed")).toBe(true);
+    const { results, runs } = await finish(opened, ["failed"]);
+    // A failed child may continue, or be replaced by a new job that has no stored steps.
+    const retried = [expect.stringMatching(/^first by/), "broken by new", "last by new"];
+    expect(results.failed).toEqual(resumed([retried, ranBy("old", "plain 1 of failed"), retried]));
+    expect(runs.filter((run) => !/^throws . of failed: first/.test(run)).sort()).toEqual([
+      "failed: last",
+      ...[0, 2].flatMap((at) => [`throws ${at} of failed: broken`, `throws ${at} of failed: last`]),
+    ]);
+  });
+}
+
+function testDedupeAndTimes(opened: Opened): void {
+  it("run after the paused job that has their dedupe key", async () => {
+    const ahead = await idOf(opened.flows, "signal ahead");
+    const behind = await idOf(opened.flows, "plain behind");
+    await opened.flows.send(ahead, "go", "sent");
+    const results = { [ahead]: resumed("sent"), [behind]: ranBy("new", "plain behind") };
+    const runs = ["signal ahead: last", "plain behind: first", "plain behind: last"];
+    await expectFinish(opened, results, runs);
+  });
+
+  it("continue when their sleep, timeout, backoff, delay or debounce ends", async () => {
+    const id = await idOf(opened.flows, "plain debounced");
+    const options = { dedupe: "debounced", debounceMs: HOUR_MS };
+    expect(await opened.flows.add("plain newer", options)).toMatchObject({ id, added: false });
+    vi.setSystemTime(opened.recordedAt + 2 * HOUR_MS);
+    const wanted = {
+      sleep: resumed(null),
+      "timeout missed": resumed(null),
+      throws: resumed("broken by new"),
+      "signal unstarted": ranBy("new", "go"),
+      [id]: ranBy("new", "plain newer"),
+    };
+    const { results, runs } = await finish(opened, Object.keys(wanted));
+    expect(results).toEqual(wanted);
+    expect(runs).toEqual([...new Set(runs)]);
+    expect(runs.filter((run) => run.endsWith(": first")).sort()).toEqual([
+      "plain newer: first",
+      "signal unstarted: first",
+    ]);
+  });
+}
+
+/** The result of a job that the release has started and the current build has finished. */
+function resumed(middle: unknown): unknown[] {
+  return ["first by old", middle, "last by new"];
+}
+
+/** The result of a job that one build has run from start to end. */
+function ranBy(build: "old" | "new", middle: unknown): unknown[] {
+  return [`first by ${build}`, middle, `last by ${build}`];
+}
+
+async function idOf(jobs: Queue<string>, data: string): Promise<string> {
+  return (await jobs.list("delayed")).jobs.find((job) => job.data === data)!.id;
+}
+
+/** Works until these jobs have completed. Returns their results by id, and every step that ran. */
+async function finish({ flows, pieces }: Opened, ids: readonly string[]) {
+  const runs: string[] = [];
+  await using _parents = flows.work(stepHandler("new", runs));
+  await using _children = pieces.work(stepHandler("new", runs));
+  const results: Record<string, unknown> = {};
+  for (const id of ids) results[id] = await flows.result(id, { timeoutMs: 20_000 });
+  return { results, runs };
+}
+
+async function expectFinish(opened: Opened, results: object, runs: string[]): Promise<void> {
+  expect(await finish(opened, Object.keys(results))).toEqual({ results, runs });
+}

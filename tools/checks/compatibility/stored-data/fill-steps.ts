@@ -1,0 +1,45 @@
+import type { AddOptions } from "d-engine/jobs";
+import { until } from "./fill-jobs.js";
+import { HOUR_MS } from "./job-content.js";
+import { type StepQueues, stepHandler } from "./step-handlers.js";
+
+/**
+ * Leaves the jobs of `step-handlers.ts` paused or failed, with their data as their ids where possible.
+ * Calls `afterEach` whenever the workers are idle, with the number of changes so far. The workers keep
+ * running, so the process must be killed afterwards.
+ */
+export async function fillSteps(
+  { flows, pieces }: StepQueues,
+  afterEach: (changes: number) => Promise<unknown>,
+): Promise<void> {
+  for (const jobs of [flows, pieces]) jobs.work(stepHandler("old"), { onError: () => undefined });
+  let changes = 0;
+  const settle = async () => {
+    // A parent adds children, and the last child wakes its parent.
+    for (const jobs of [flows, pieces, flows]) {
+      await until(() => jobs.counts().then(({ waiting, active }) => waiting + active === 0));
+    }
+    await afterEach(++changes);
+  };
+  const add = (data: string, options: AddOptions = { id: data }) =>
+    flows.add(data, options).then(settle);
+  const send = (id: string, name: string) => flows.send(id, name, name).then(settle);
+
+  for (const id of ["sleep", "signal", "children", "early", "race left", "race right"])
+    await add(id);
+  await send("early", "early");
+  // Each race is named after its winner, and has paused again before the loser's signal comes.
+  await send("race left", "left");
+  await send("race right", "right");
+  await send("race left", "right");
+  await send("race right", "left");
+  for (const id of ["race open", "timeout met", "timeout missed", "timed-out"]) await add(id);
+  await until(async () => (await flows.get("timed-out"))?.waitingFor?.[0]?.name === "go");
+  for (const id of ["values", "child", "settled", "failed"]) await add(id);
+  await add("throws", { id: "throws", backoff: { firstMs: HOUR_MS, maxMs: HOUR_MS } });
+  await add("signal unstarted", { id: "signal unstarted", delayMs: HOUR_MS });
+  await send("signal unstarted", "go");
+  await add("signal ahead", { dedupe: "taken" });
+  await add("plain behind", { dedupe: "taken" });
+  await add("plain debounced", { dedupe: "debounced", debounceMs: HOUR_MS });
+}
