@@ -10,6 +10,7 @@ import { loadJobPackages } from "../stored-data/released.js";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 import { readMetrics } from "./metrics.js";
+import { QUEUE_ACTIONS, readActions, STORE_ACTIONS } from "./operator-actions.js";
 import { runAll } from "./outputs.js";
 import { consoleCall, factsOf, startSchedule } from "./pages.js";
 import type { Product } from "./product.js";
@@ -81,7 +82,7 @@ export async function readApplication(
     const metricsOf = (names: RegExp) =>
       Object.fromEntries(exported.filter(([name]) => names.test(name)));
     const consoles = await readConsoles(product.root, node);
-    return {
+    const { queues, listings } = {
       queues: {
         ...metricsOf(/^d_engine_(?:queue|bullmq)/),
         ...consoles.queues,
@@ -93,6 +94,17 @@ export async function readApplication(
         ...(await runAll(product, listingCommands, backups, target)),
         ...(await runAll(product, "verify --json", backups, ["-e", node.listen])),
       },
+    };
+    await pauseJobWithSteps(product.root, client);
+    const yearly = recipes.schedule(client, "yearly", "0 0 1 1 *", () => undefined);
+    stops.push(() => yearly.close());
+    await until("the yearly schedule", async () =>
+      (await recipes.listSchedules(client)).schedules.some(({ name }) => name === "yearly"),
+    );
+    const run = (commands: string) => runAll(product, commands, backups, target);
+    return {
+      queues: { ...queues, ...(await readActions(QUEUE_ACTIONS, node.admin, run)) },
+      listings: { ...listings, ...(await readActions(STORE_ACTIONS, node.admin, run)) },
     };
   } finally {
     for (const stop of stops.reverse()) await stop();
@@ -125,6 +137,27 @@ async function startJobs(root: string, client: EngineClient): Promise<() => Prom
       { onError: () => undefined },
     );
   });
+}
+
+/** Leaves a queue without workers, in which one job has a stored step and every kind of wait. */
+async function pauseJobWithSteps(root: string, client: EngineClient): Promise<void> {
+  const uploads = (await loadJobPackages(root)).queue(client, "uploads");
+  const delayMs = 3_600_000;
+  await uploads.add({}, { id: "paused" });
+  for (const id of ["delayed-1", "delayed-2"]) await uploads.add({}, { id, delayMs });
+  const worker = uploads.work(async (job) => {
+    await job.step("scan", () => "clean");
+    await Promise.all([
+      job.child("resize", "thumbnails", {}),
+      job.sleep("cool-off", delayMs),
+      job.waitFor("approved"),
+    ]);
+  });
+  try {
+    await until("a job to pause", async () => (await uploads.get("paused"))?.state === "delayed");
+  } finally {
+    await worker.close();
+  }
 }
 
 /** Calls the node's console and that of `d-engine console`, which is also a guest to be listed. */

@@ -88,6 +88,8 @@ const localCommands = `
   member list --json
   member replace 9 --json
   snapshot save FOLDER/backup --json
+  snapshot restore FOLDER/backup --data-dir FOLDER/survivor --json
+  rescue --data-dir FOLDER/survivor --json
   etcd export FOLDER/etcd.db --json
   etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json`;
 
@@ -110,7 +112,7 @@ export async function readLocalOutputs(
   return found;
 }
 
-const needsNoNode = /^(?:config|repair|snapshot (?:inspect|list|restore)|etcd import)/;
+const needsNoNode = /^(?:config|repair|rescue|snapshot (?:inspect|list|restore)|etcd import)/;
 
 /** `target` is appended to each command that needs a node. */
 export async function runAll(

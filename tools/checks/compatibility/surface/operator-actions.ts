@@ -1,0 +1,77 @@
+import type { SurfaceList } from "./frozen-list.js";
+import { consoleCall, factsOf } from "./pages.js";
+
+/**
+ * Console calls and then commands, which inspect and change the application of `application.ts`.
+ * Order matters in both.
+ */
+export interface Actions {
+  readonly calls: readonly (readonly [path: string, fields?: object])[];
+  readonly commands: string;
+}
+
+const name = "uploads";
+
+export const QUEUE_ACTIONS: Actions = {
+  calls: [
+    ["queue-list"],
+    ["queue", { name }],
+    ["queue", { name: "orders", kind: "bullmq" }],
+    ["queue-history", { name }],
+    ["job", { name, id: "paused" }],
+    ["job", { name, id: "missing" }],
+    ["send-signal", { name, id: "paused", signal: "early", value: "1" }],
+    ["pause-queue", { name, paused: true }],
+    ["run-job", { name, id: "delayed-1" }],
+    ["cancel-job", { name, id: "delayed-1" }],
+    ["remove-job", { name, id: "delayed-1" }],
+    ["retry-jobs", { name }],
+    ["run-jobs", { name: "mails" }],
+    ["remove-jobs", { name, state: "failed" }],
+  ],
+  commands: `
+    queue show uploads paused --json
+    queue show orders --json
+    queue history uploads --json
+    queue send uploads paused approved true --json
+    queue send uploads missing approved --json
+    queue run uploads delayed-2 --json
+    queue cancel uploads delayed-2 --json
+    queue cancel uploads delayed-2
+    queue remove uploads --state failed --json
+    queue delete uploads --json`,
+};
+
+export const STORE_ACTIONS: Actions = {
+  calls: [
+    ["health"],
+    ["folder", { prefix: "" }],
+    ["space", { prefix: "" }],
+    ["break-lock", { kind: "lock", name: "missing", token: 1 }],
+    ["run-schedule", { name: "report" }],
+    ["compact"],
+  ],
+  commands: `
+    ls --json
+    space --json
+    locks release invoice --json
+    locks release missing --json
+    schedules run yearly --json
+    schedules run report --json
+    snapshot upload --json
+    compact --json`,
+};
+
+/** Records the responses of the console at `admin`, and the output of the commands. */
+export async function readActions(
+  { calls, commands }: Actions,
+  admin: string,
+  run: (commands: string) => Promise<SurfaceList>,
+): Promise<SurfaceList> {
+  const found: Record<string, readonly string[]> = {};
+  for (const [path, fields = {}] of calls) {
+    const response = await consoleCall(admin, path, fields);
+    found[`POST /api/${path} ${JSON.stringify(fields)}`] = await factsOf(response);
+  }
+  return { ...found, ...(await run(commands)) };
+}
