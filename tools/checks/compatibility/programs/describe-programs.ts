@@ -9,7 +9,7 @@ import { Rehearsal } from "../../readme/rehearsal.js";
 import { exists, readText } from "../../tidy/checkout.js";
 import { corrections } from "./corrections.js";
 import { type Release, readReleases } from "./releases.js";
-import { runExample, typeCheckedFiles, writeExamples } from "./run-example.js";
+import { ONLY_TYPE_CHECKED, runExample, typeCheckedFiles, writeExamples } from "./run-example.js";
 import { changedExamples, goneFrom } from "./standing.js";
 
 const lanes = 2;
@@ -77,7 +77,7 @@ export function describePrograms(version: string): void {
         timeoutMs,
       );
 
-      it.each(examples)(
+      it.each(examples.filter((name) => !ONLY_TYPE_CHECKED.includes(name)))(
         "pass their released tests: examples/%s",
         async (example) => {
           expect(await runExample(release, example, examplesFolder)).toEqual([]);

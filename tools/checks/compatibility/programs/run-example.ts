@@ -60,6 +60,16 @@ export const freeAddress = async (): Promise<string> => "127.0.0.1:" + (await fr
 `,
 };
 
+/** Replaces the helpers with which CI leaves out slow tests. A released example always runs. */
+const selectionHelpers = {
+  "tools/checks/sample.ts":
+    "export const sample = <T>(all: readonly T[], _oneIn?: number) => all;\n",
+  "tools/checks/release-only.ts": "export const skipUntilRelease = (_skip: unknown) => {};\n",
+};
+
+/** Examples that are only type-checked, because their tests need Redis and are not recorded. */
+export const ONLY_TYPE_CHECKED: readonly string[] = ["bullmq-from-redis"];
+
 /** The examples of a release with their tests and support files, by path. */
 function exampleFiles({ files }: Release): Map<string, string> {
   const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
@@ -68,6 +78,7 @@ function exampleFiles({ files }: Release): Map<string, string> {
   if (found.has("examples/bank.test.ts")) {
     for (const [path, text] of Object.entries(bankHelpers)) found.set(path, text);
   }
+  for (const [path, text] of Object.entries(selectionHelpers)) found.set(path, text);
   return found.set("vitest.config.mjs", settings);
 }
 
