@@ -5,6 +5,7 @@
  * @property {{ log: number, directory: number, snapshot: number }} formats the format versions that it writes
  * @property {boolean} sharesDirectories whether it has `SharedEngine` and `--data-dir` for client commands
  * @property {boolean} hasJobs whether it has `queue()` and the BullMQ backend
+ * @property {boolean} hasSteps whether its workers run jobs that use steps, progress or `dedupe`
  */
 
 /**
@@ -21,6 +22,7 @@ export const RELEASES = [
     formats: { log: 1, directory: 1, snapshot: 1 },
     sharesDirectories: false,
     hasJobs: false,
+    hasSteps: false,
   },
   {
     version: "0.2.0",
@@ -28,6 +30,7 @@ export const RELEASES = [
     formats: { log: 1, directory: 1, snapshot: 1 },
     sharesDirectories: true,
     hasJobs: false,
+    hasSteps: false,
   },
   {
     version: "0.3.0",
@@ -35,6 +38,15 @@ export const RELEASES = [
     formats: { log: 1, directory: 1, snapshot: 1 },
     sharesDirectories: true,
     hasJobs: true,
+    hasSteps: false,
+  },
+  {
+    version: "0.4.0",
+    commit: "2ab8b308",
+    formats: { log: 1, directory: 2, snapshot: 1 },
+    sharesDirectories: true,
+    hasJobs: true,
+    hasSteps: true,
   },
 ];
 

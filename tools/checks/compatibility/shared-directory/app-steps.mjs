@@ -1,5 +1,5 @@
 /**
- * Opens a queue for `app-main.mjs`, on which new features meet a worker that does not know them.
+ * Opens a queue for `app-main.mjs`, on which jobs with steps meet the workers of two versions.
  *
  * @param {typeof import("d-engine/jobs").queue} queue
  * @param {import("d-engine").EngineClient} client
@@ -35,6 +35,7 @@ export function openMixedQueue(queue, client) {
           if (job.data === "parent")
             return await job.child("child", jobs, "child", { delayMs: 1e9 });
           if (job.data === "sleeper") await job.sleep("nap", 1_000);
+          if (job.data === "long sleeper") await job.sleep("nap", 1e9);
           return job.data === "waiter" ? await job.waitFor("go") : "in steps";
         },
         { onFailed: (tx, job) => tx.put(`failed/${job.id}`, "noted"), onError: () => undefined },

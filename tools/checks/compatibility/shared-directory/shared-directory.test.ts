@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
 import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
 import { isBeforeRelease } from "../../before-release.js";
 import { runTool } from "../../packages/run-tool.js";
@@ -23,13 +24,19 @@ const tooNew = {
 };
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
-/** Each release must be built and takes minutes, so only `.ci/run --release` tests the older ones. */
-const releases = isBeforeRelease ? RELEASES : RELEASES.slice(-1);
+const newest = RELEASES.at(-1)!;
+/** The last release with format 1, and the only one whose workers lack steps. */
+const lastWithoutSteps = RELEASES.filter(({ hasSteps }) => !hasSteps).at(-1)!;
+/** Each release must be built and takes minutes, so only `.ci/run --release` tests all of them. */
+const releases = isBeforeRelease ? RELEASES : [lastWithoutSteps, newest];
 
 describe.each(releases)(
   "a data directory shared by version $version and this checkout",
   (release) => {
     const checkouts = { old: "", new: root };
+    const isConverted = release.formats.directory < DIRECTORY_FORMAT;
+    /** Declares a test of something that all releases do alike, so that CI needs only the newest. */
+    const itAlike = it.runIf(isBeforeRelease || release === newest);
     let dataDir: string;
 
     beforeAll(async () => {
@@ -69,16 +76,17 @@ describe.each(releases)(
      * convert to format 2, so it inherits the directory, and an old guest stays.
      */
     const hostForBoth = async (version: Version) => {
-      if (version === "old") return await share("old");
+      if (version === "old" || !isConverted) return await share(version);
       const creator = await share("old");
       const [host] = await Promise.all([share("new"), share("old", { mayHost: false })]);
       await creator.close();
       await agreedHost([host]);
       return host;
     };
-    /** Opens a directory that its last user has left, which the release cannot do after this checkout. */
+    /** Opens a directory that its last user has left. A release cannot open a newer format. */
     const reopen = async (app: AppProcess) => {
-      if (app.checkout === root) return await app.call("startEmbedded", dataDir).then(() => app);
+      if (app.checkout === root || !isConverted)
+        return await app.call("startEmbedded", dataDir).then(() => app);
       await expect(app.call("startEmbedded", dataDir)).rejects.toMatchObject(tooNew);
       return await embed("new");
     };
@@ -97,18 +105,21 @@ describe.each(releases)(
     ] as const)(
       "with the %s version as the host and the %s version as the second process",
       (first, second) => {
-        it("refuses a second EmbeddedEngine, even while the host is frozen, until the host dies", async () => {
-          const [host, other] = await Promise.all([embed(first), spawn(second)]);
-          await host.call("put", "key", "value");
-          await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
-          host.signal("SIGSTOP");
-          await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
-          host.signal("SIGCONT");
-          expect(await host.call("get", "key")).toBe("value");
+        itAlike(
+          "refuses a second EmbeddedEngine, even while the host is frozen, until the host dies",
+          async () => {
+            const [host, other] = await Promise.all([embed(first), spawn(second)]);
+            await host.call("put", "key", "value");
+            await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+            host.signal("SIGSTOP");
+            await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+            host.signal("SIGCONT");
+            expect(await host.call("get", "key")).toBe("value");
 
-          await host.kill();
-          expect(await (await reopen(other)).call("get", "key")).toBe("value");
-        });
+            await host.kill();
+            expect(await (await reopen(other)).call("get", "key")).toBe("value");
+          },
+        );
 
         if (release.sharesDirectories || first === "new") {
           it("refuses an EmbeddedEngine until the hosting SharedEngine closes", async () => {
@@ -141,7 +152,7 @@ describe.each(releases)(
           expect(await agreedHost([host, guest])).toBe(host);
         });
 
-        it.each(["kill", "close"] as const)(
+        itAlike.each(["kill", "close"] as const)(
           "hands over to the guest process after %s, and loses no acknowledged write",
           async (leave) => {
             const host = await hostForBoth(first);
@@ -161,14 +172,17 @@ describe.each(releases)(
           },
         );
 
-        it("serves a guest process with mayHost: false, and tells it which process is the host", async () => {
-          await (await share(first)).close();
-          const host = await share(first);
-          const guest = await share(second, { mayHost: false });
-          expect(await agreedHost([host, guest])).toBe(host);
-        });
+        itAlike(
+          "serves a guest process with mayHost: false, and tells it which process is the host",
+          async () => {
+            await (await share(first)).close();
+            const host = await share(first);
+            const guest = await share(second, { mayHost: false });
+            expect(await agreedHost([host, guest])).toBe(host);
+          },
+        );
 
-        it("immediately releases the lock of a guest process that was killed", async () => {
+        itAlike("immediately releases the lock of a guest process that was killed", async () => {
           const host = await share(first);
           const guest = await share(second);
           const token = await guest.call("lock", "job");
@@ -200,6 +214,26 @@ describe.each(releases)(
           await apps[0].kill();
           expect(Object.keys(await apps[1].call("jobResults", "queue"))).toHaveLength(12);
         });
+
+        if (release.hasSteps) {
+          it("finishes the jobs that the host's worker has paused, and repeats no step", async () => {
+            const [pausing, resuming] = [await share(first), await share(second)];
+            await pausing.call("mixed", "workInSteps");
+            for (const id of ["waiter", "parent", "long sleeper"]) {
+              await resuming.call("mixed", "add", id);
+              await expect.poll(() => resuming.call("mixed", "state", id)).toBe("delayed");
+            }
+            await pausing.call("mixed", "stop");
+            await resuming.call("mixed", "send", "waiter");
+            await resuming.call("mixed", "runAllNow");
+            await resuming.call("mixed", "workInSteps");
+            expect(await pausing.call("mixed", "result", "waiter")).toBe("sent");
+            for (const id of ["parent", "long sleeper"])
+              expect(await pausing.call("mixed", "result", id)).toBe("in steps");
+            expect(await resuming.call("mixed", "runs")).toEqual(["child"]);
+          });
+          return;
+        }
 
         it("keeps jobs that use new features from an old worker, which still runs the others", async () => {
           const apps = [await share(first), await share(second)];
@@ -278,30 +312,33 @@ describe.each(releases)(
       },
     );
 
-    it("can be opened by at most one of several EmbeddedEngines that start concurrently", async () => {
-      const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
-      let opened = 0;
-      for (let round = 0; round < 10; round++) {
-        // Use a new directory, since the release cannot open one that this checkout has had.
-        const outcomes = await Promise.allSettled(
-          apps.map((app) => app.call("startEmbedded", `${dataDir}-${round}`)),
-        );
-        const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
-        expect(winners.length).toBeLessThanOrEqual(1);
-        for (const [at, outcome] of outcomes.entries()) {
-          if (outcome.status === "fulfilled") continue;
-          // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
-          // when the winner is also 0.1.0. Later versions retry.
-          const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
-          if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
-          expect(outcome.reason).toMatchObject(locked);
+    itAlike(
+      "can be opened by at most one of several EmbeddedEngines that start concurrently",
+      async () => {
+        const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
+        let opened = 0;
+        for (let round = 0; round < 10; round++) {
+          // Use a new directory, since the release cannot open one that this checkout has had.
+          const outcomes = await Promise.allSettled(
+            apps.map((app) => app.call("startEmbedded", `${dataDir}-${round}`)),
+          );
+          const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
+          expect(winners.length).toBeLessThanOrEqual(1);
+          for (const [at, outcome] of outcomes.entries()) {
+            if (outcome.status === "fulfilled") continue;
+            // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
+            // when the winner is also 0.1.0. Later versions retry.
+            const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
+            if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
+            expect(outcome.reason).toMatchObject(locked);
+          }
+          opened += winners.length;
+          await winners[0]?.close();
+          apps.push(apps.shift()!);
         }
-        opened += winners.length;
-        await winners[0]?.close();
-        apps.push(apps.shift()!);
-      }
-      expect(opened).toBeGreaterThan(0);
-    });
+        expect(opened).toBeGreaterThan(0);
+      },
+    );
 
     /** Saves a backup with this checkout, and continues in the directory that `version` makes of it. */
     const restoreWith = async (version: Version) => {
@@ -318,14 +355,14 @@ describe.each(releases)(
       expect(await (await embed("old")).call("get", "key")).toBe("value");
     });
 
-    it.runIf(release.hasJobs)("goes back with its jobs, through two backups", async () => {
+    it.runIf(release.hasJobs)("goes back with its jobs, through backups", async () => {
       const host = await share("new");
       await host.call("openQueues");
       await host.call("addJobs", "queue", [{ id: "waiting", data: {} }]);
       await host.call("addToOtherQueue");
       await host.close();
       // Sessions hold the results of exchanges, which 0.3.0 cannot read. A restore drops them.
-      await restoreWith("new");
+      if (release.version === "0.3.0") await restoreWith("new");
       await restoreWith("old");
       const old = await embed("old");
       await old.call("openQueues");
@@ -335,38 +372,41 @@ describe.each(releases)(
 
     if (!release.sharesDirectories) return;
 
-    it("keeps format 1 while an old process lives, and is converted after the last one", async () => {
-      const large = "x".repeat(500_000);
-      const first = await share("old");
-      const upgraded = await share("new", { cacheBytes: 2 ** 20 });
-      const last = await share("old", { mayHost: false });
-      await Promise.all([upgraded, last].map((app) => app.call("startWriting")));
-      await first.close();
-      await agreedHost([upgraded, last]);
-      // The release must open this checkout's snapshot, and ignore the pages that overflow its cache.
-      for (let at = 0; at < 6; at++) await upgraded.call("put", `large/${at}`, large);
-      await expect.poll(() => existsSync(join(dataDir, "pages"))).toBe(true);
-      await upgraded.call("saveSnapshot");
-      await moreWrites([upgraded, last]);
-      expect(storedFormat(dataDir)).toBe(1);
+    it.runIf(isConverted)(
+      "keeps format 1 while an old process lives, and is converted after the last one",
+      async () => {
+        const large = "x".repeat(500_000);
+        const first = await share("old");
+        const upgraded = await share("new", { cacheBytes: 2 ** 20 });
+        const last = await share("old", { mayHost: false });
+        await Promise.all([upgraded, last].map((app) => app.call("startWriting")));
+        await first.close();
+        await agreedHost([upgraded, last]);
+        // The release must open this checkout's snapshot, and ignore the pages that overflow its cache.
+        for (let at = 0; at < 6; at++) await upgraded.call("put", `large/${at}`, large);
+        await expect.poll(() => existsSync(join(dataDir, "pages"))).toBe(true);
+        await upgraded.call("saveSnapshot");
+        await moreWrites([upgraded, last]);
+        expect(storedFormat(dataDir)).toBe(1);
 
-      const rolledBack = await share("old");
-      await upgraded.kill();
-      await agreedHost([rolledBack, last]);
-      expect(await rolledBack.call("get", "large/0")).toBe(large);
-      const again = await share("new");
-      await moreWrites([last]);
-      await last.close();
-      await rolledBack.kill();
-      await expect.poll(() => storedFormat(dataDir)).toBe(2);
-      await expectAllWrites([again], [upgraded, last]);
+        const rolledBack = await share("old");
+        await upgraded.kill();
+        await agreedHost([rolledBack, last]);
+        expect(await rolledBack.call("get", "large/0")).toBe(large);
+        const again = await share("new");
+        await moreWrites([last]);
+        await last.close();
+        await rolledBack.kill();
+        await expect.poll(() => storedFormat(dataDir)).toBe(2);
+        await expectAllWrites([again], [upgraded, last]);
 
-      await again.close();
-      await expect(share("old")).rejects.toMatchObject(tooNew);
-      await expectAllWrites([await share("new")], [upgraded, last]);
-    });
+        await again.close();
+        await expect(share("old")).rejects.toMatchObject(tooNew);
+        await expectAllWrites([await share("new")], [upgraded, last]);
+      },
+    );
 
-    it.for([
+    itAlike.for([
       ["a short path", ""],
       ["a path too long for a socket", "-".repeat(120)],
     ])(

@@ -18,7 +18,7 @@ const lowerLevel = [
 it("a cluster serves with mixed feature levels, and refuses a downgrade once the higher level is in use", async ({
   skip,
 }) => {
-  // Every CI run already upgrades from the newest release, which has a lower level too.
+  // Every CI run already upgrades from the newest release.
   skipUntilRelease(skip);
   const folder = mkdtempSync(join(tmpdir(), "d-engine-versions-"));
   try {

@@ -52,6 +52,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Client.NodeReport",
   "Client.PeerReport",
   "Client.SnapshotInfo",
+  "Client.StoreUsage",
   "Client.Verification",
   "Coordination.TransactionRange",
   "Core.Effects",
@@ -74,6 +75,9 @@ export const GROWING: ReadonlySet<string> = new Set([
   "DEngine.EngineErrorCode",
   "Server.SettingName",
 ]);
+
+/** Unexported unions that select members, as in `Pick`. They cannot be widened to `string`. */
+export const MEMBER_NAMES: ReadonlySet<string> = new Set(["PageCounter"]);
 
 /**
  * Unexported classes that wire up a node's network or a client's recipes. Programs may only

@@ -1,5 +1,5 @@
 import { compiler, type ts } from "./compiler.js";
-import { HANDED_OUT, VENDORED, WIRING } from "./handed-out.js";
+import { HANDED_OUT, MEMBER_NAMES, VENDORED, WIRING } from "./handed-out.js";
 import { isPublic, memberName, typeParametersOf } from "./members.js";
 import type { Release } from "./release.js";
 import type { Direction, TypeWriter } from "./type-writer.js";
@@ -69,7 +69,8 @@ export class HiddenTypes {
     if (symbol.flags & compiler.SymbolFlags.TypeAlias) {
       // Users cannot depend on an unexported string union being complete, so it may grow.
       const isText = type.isUnion() && type.types.every((each) => each.isStringLiteral());
-      if (isText && direction === "out") return `export type ${head} = string;`;
+      const mayGrow = isText && !MEMBER_NAMES.has(symbol.name);
+      if (mayGrow && direction === "out") return `export type ${head} = string;`;
       return `export type ${head} = ${this.#writer.write(type, direction, "this", true)};`;
     }
     const members = checker
