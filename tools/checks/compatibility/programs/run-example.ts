@@ -78,6 +78,9 @@ function exampleFiles({ files }: Release): Map<string, string> {
   if (found.has("examples/bank.test.ts")) {
     for (const [path, text] of Object.entries(bankHelpers)) found.set(path, text);
   }
+  const freePort = "packages/server/test/free-port.ts";
+  // Since 0.4.0, the examples take this helper from the harness, so it is not recorded.
+  if (!found.has(freePort)) found.set(freePort, 'export { freePort } from "@d-engine/harness";\n');
   for (const [path, text] of Object.entries(selectionHelpers)) found.set(path, text);
   return found.set("vitest.config.mjs", settings);
 }
