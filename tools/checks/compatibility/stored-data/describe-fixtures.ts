@@ -212,9 +212,13 @@ function testRecords(fixture: Fixture): void {
   if (featureLevel !== undefined) {
     it("keeps the recorded feature level", async () => {
       const file = join(fixture.temporary, "level");
-      await countSystemRecords(packages, fixture.engines[0]!, file);
+      const level = async () => {
+        await countSystemRecords(packages, fixture.engines[0]!, file);
+        return await readFeatureLevel(packages, file);
+      };
       // A node opened at a new address may raise the level in order to record that address.
-      expect(await readFeatureLevel(packages, file)).toBeGreaterThanOrEqual(featureLevel);
+      // The release may have done so before its level was read.
+      await expect.poll(level).toBeGreaterThanOrEqual(featureLevel);
     });
   }
 
