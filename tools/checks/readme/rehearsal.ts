@@ -63,7 +63,9 @@ export class Rehearsal {
 
   /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */
   folderFor(programs: readonly string[]): string {
-    return programs.some((text) => text.includes('"@d-engine/')) ? this.#workspaces : this.folder;
+    // The harness is a tool of the examples' tests, not a part of the product.
+    const workspace = /"@d-engine\/(?!harness")/;
+    return programs.some((text) => workspace.test(text)) ? this.#workspaces : this.folder;
   }
 
   /** Starts running all scenes. */
