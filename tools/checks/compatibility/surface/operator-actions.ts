@@ -49,7 +49,6 @@ export const STORE_ACTIONS: Actions = {
     ["space", { prefix: "" }],
     ["break-lock", { kind: "lock", name: "missing", token: 1 }],
     ["run-schedule", { name: "report" }],
-    ["compact"],
   ],
   commands: `
     ls --json
@@ -58,8 +57,7 @@ export const STORE_ACTIONS: Actions = {
     locks release missing --json
     schedules run yearly --json
     schedules run report --json
-    snapshot upload --json
-    compact --json`,
+    snapshot upload --json`,
 };
 
 /** Records the responses of the console at `admin`, and the output of the commands. */
