@@ -10,6 +10,10 @@ const fromSource = {
   ssr: { resolve: { conditions } },
   oxc: { include: /\.[cm]?ts$/ },
 };
+/** Workers apply the conditions to `require` too, and `pg` fails to load under "import". */
+function forRequire({ resolve }: { resolve: { conditions: string[] } }) {
+  return { ssr: { resolve: { conditions: resolve.conditions.filter((one) => one !== "import") } } };
+}
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
@@ -35,7 +39,7 @@ const oneByOne = {
    * User-facing material, run as published: docs, examples, packages and other languages' clients.
    */
   docs: [
-    "tools/checks/{interop,packages}/**/*.test.ts",
+    "tools/checks/{interop,packages}/**/!(dbos).test.ts",
     "tools/checks/readme{,-servers}.test.ts",
     "tools/checks/compatibility/programs/earlier-releases.test.ts",
     "tools/checks/compatibility/stored-data/later-releases.test.ts",
@@ -45,6 +49,8 @@ const oneByOne = {
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
+  /** The comparison with DBOS, which `test:docs` runs. It needs `forRequire`. */
+  dbos: ["tools/checks/interop/dbos.test.ts"],
   /**
    * Long runs on a simulated clock. CI gives them only the CPU time that other groups leave, so
    * they must not depend on real time or set a short timeout.
@@ -133,6 +139,7 @@ export default defineConfig(({ mode }) => ({
       ...Object.entries(oneByOne).map(([name, include], at) => ({
         ...fromSource,
         ...(mode === "compiled" && fromCompiled),
+        ...(name === "dbos" && forRequire(mode === "compiled" ? fromCompiled : fromSource)),
         test: {
           ...shared,
           name,

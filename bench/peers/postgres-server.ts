@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -17,6 +17,11 @@ function programOf(name: string): string {
   const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : [];
   const newest = Math.max(...versions.map(Number));
   return versions.length === 0 ? name : join(debianFolder, String(newest), "bin", name);
+}
+
+/** Whether the server's programs are installed. */
+export function hasPostgres(): boolean {
+  return spawnSync(programOf("postgres"), ["--version"]).status === 0;
 }
 
 /** Postgres refuses to run as root. */
