@@ -7,6 +7,7 @@ import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
 import { ended } from "../../../packages/d-engine/test/shared-processes.js";
 import { skipUntilRelease } from "../release-only.js";
+import { packRoot } from "./pack-packages.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
@@ -19,8 +20,7 @@ async function buildExample(): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), "next-"));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
   cpSync(join(root, "examples", "next"), cwd, { recursive: true });
-  const packing = ["pack", "--silent", "--ignore-scripts", "--pack-destination", cwd];
-  const archive = join(cwd, (await runTool("npm", packing, { cwd: root })).trim());
+  const archive = await packRoot(root, cwd);
   await runTool("npm", ["install", "--no-audit", "--prefer-offline", archive], { cwd, env });
   await runTool(process.execPath, [next, "build"], { cwd, env });
   return cwd;

@@ -29,6 +29,12 @@ interface PackReport {
   readonly files: readonly { readonly path: string }[];
 }
 
+/** Packs the built checkout at `root` into `folder` as one package, and returns the archive's path. */
+export async function packRoot(root: string, folder: string): Promise<string> {
+  const args = ["pack", "--silent", "--ignore-scripts", "--pack-destination", folder];
+  return join(folder, (await runTool("npm", args, { cwd: root })).trim());
+}
+
 /** Packs every public package of the built checkout at `root` into `folder`. */
 export async function packPackages(root: string, folder: string): Promise<PackedPackage[]> {
   mkdirSync(folder, { recursive: true });
