@@ -63,9 +63,9 @@ export class JobActions {
 
   /** `offersSignal` also offers a signal to a job that does not wait for one yet. */
   ofJob(job: JobRow, offersSignal = false): Child[] {
-    const waitsFor = (kind: string) => job.waitingFor?.find((wait) => wait.kind === kind);
-    const hasTime =
-      job.waitingFor === undefined || (waitsFor("sleep") ?? waitsFor("backoff")) !== undefined;
+    const waitsFor = (kind: string) =>
+      job.waitingFor?.find((wait) => wait.kind === kind && !wait.isMessage);
+    const hasTime = job.waitingFor === undefined || waitsFor("sleep") !== undefined;
     const isOpen = job.state !== "completed" && job.state !== "failed";
     const signal = waitsFor("signal")?.name;
     const takesSignal =

@@ -92,7 +92,7 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
 function stepSpans(queue: QueueRef, step: StepRow): Span[] {
   const { kind, name, state, startedAt, endedAt, until, children } = step;
   const title = [
-    element("span", { class: "note" }, `${kind} `),
+    element("span", { class: "note" }, `${step.isMessage ? "message" : kind} `),
     element("bdi", { class: "name" }, nameLabel(name)),
   ];
   const deadline = state === "waiting" && until !== undefined && note(`until ${time(until)}`);

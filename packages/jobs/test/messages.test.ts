@@ -15,7 +15,7 @@ describe("the mailbox", () => {
     expect(await Promise.all(posts)).toEqual([true, true, false, true]);
     jobs.work((job) => Promise.all(numbers(5).map((at) => job.receive(`m${at}`))));
     await until(id, "delayed");
-    expect((await jobs.inspect(id))!.reason!.kind).toBe("message");
+    expect((await jobs.inspect(id))!.reason!.message).toContain('a message in step "m3"');
     const aborted = transact(client, (tx) =>
       jobs.post(id, "no", { tx }).then(() => Promise.reject("no")),
     );

@@ -42,7 +42,7 @@ describe("a step with attempts", () => {
     const { id } = await jobs.add(null, { attempts: 1, backoff: { fixedMs: dayMs } });
     await until(id, "delayed");
     expect(await jobs.inspect(id)).toMatchObject({
-      waitingFor: [{ kind: "backoff", name: "call" }],
+      waitingFor: [{ kind: "sleep", isBackoff: true, name: "call" }],
       reason: { kind: "backoff", message: expect.stringContaining('failed with "Error: 503"') },
       steps: [{ name: "call", state: "waiting", error: { message: "503" } }],
     });

@@ -82,15 +82,15 @@ export interface Job<Data> extends BatchJob<Data> {
    */
   step<Value>(
     name: string,
+    work: (context: StepContext) => Promise<Value> | Value,
+    options?: StepOptions<Value>,
+  ): Promise<Value>;
+  /** A function whose first parameter has a default value gets no context. */
+  step<Value>(
+    name: string,
     work: () => Promise<Value> | Value,
     options?: StepOptions<Value>,
   ): Promise<Value>;
-  /** A step without `attempts` may take its context too. */
-  step<Value>(
-    name: string,
-    work: (context: StepContext) => Promise<Value> | Value,
-    options?: StepOptions<StepResult<Value>>,
-  ): Promise<StepResult<Value>>;
   /**
    * Pauses the job for `delayMs` milliseconds, up to 100 years. The worker runs other jobs
    * meanwhile, and the pause does not count as an attempt. A negative delay is over at once.
@@ -191,13 +191,18 @@ export type StepResult<Value> = unknown extends Value
         ? undefined
         : Value extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
           ? Record<never, never>
-          : Value extends readonly unknown[]
+          : Value extends readonly [unknown, ...unknown[]]
             ? {
                 [At in keyof Value]:
-                  | Exclude<StepResult<Value[At]>, undefined>
-                  | (undefined extends Value[At] ? null : never);
+                  | StepResult<NonNullable<Value[At]>>
+                  | (Value[At] extends NonNullable<unknown> ? never : null);
               }
-            : { [Field in keyof Value]: StepResult<Value[Field]> };
+            : Value extends readonly (infer Item)[]
+              ? (
+                  | StepResult<NonNullable<Item>>
+                  | (Item extends NonNullable<unknown> ? never : null)
+                )[]
+              : { [Field in keyof Value]: StepResult<Value[Field]> };
 
 /** The options that a worker can give to all its steps. */
 export interface StepDefaults {

@@ -15,7 +15,9 @@ export interface AttemptInfo {
 /** A step, sleep, signal, message or set of children of a job. Times are in milliseconds since the epoch. */
 export interface StepInfo {
   /** The method of the job that has made the entry. A signal also gets one when it is sent early. */
-  readonly kind: "step" | "sleep" | "signal" | "message" | "children";
+  readonly kind: "step" | "sleep" | "signal" | "children";
+  /** Set for a `signal` that is a call of `receive`. */
+  readonly isMessage?: true;
   /** The name that the handler has given to the step. */
   readonly name: string;
   /**

@@ -105,9 +105,9 @@ export class StepFailedError extends Error {
   /** How often the step has failed. */
   readonly attempts: number;
   /** A copy of the last error, with its name, message and plain fields, but without its class. */
-  declare readonly cause: unknown;
+  declare readonly cause: Error & Readonly<Record<string, unknown>>;
 
-  constructor(step: string, attempts: number, cause: unknown) {
+  constructor(step: string, attempts: number, cause: Error) {
     const { message, stack } = describeError(cause);
     const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
     super(`step ${JSON.stringify(step)} failed after ${count}: ${message}`, { cause });

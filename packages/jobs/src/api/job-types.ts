@@ -201,7 +201,7 @@ export interface JobReason {
    * - `concurrency`, `rate`: the queue is at that limit.
    * - `group`, `job`: another job with the same `group` or `dedupe` key comes first.
    * - `scheduled`, `backoff`, `sleep`: the job waits for a time.
-   * - `signal`, `message`, `children`: a step of the job waits for these.
+   * - `signal`, `children`: a step of the job waits for a signal or message, or for children.
    * - `ready`: nothing holds the job back, and a worker has a free slot.
    * - `failed`: the job has no attempt left.
    */
@@ -217,7 +217,6 @@ export interface JobReason {
     | "backoff"
     | "sleep"
     | "signal"
-    | "message"
     | "children"
     | "ready"
     | "failed";
@@ -231,8 +230,12 @@ export interface JobReason {
 
 /** Something that a delayed job waits for. */
 export interface JobWait {
-  /** `backoff` is a step's next attempt. `job` is the running job with the same `dedupe` key. */
-  readonly kind: "sleep" | "signal" | "message" | "children" | "backoff" | "job";
+  /** `job` stands for the running job with the same `dedupe` key. */
+  readonly kind: "sleep" | "signal" | "children" | "job";
+  /** Set for a `signal` that is a call of `receive`. */
+  readonly isMessage?: true;
+  /** Set for a `sleep` that is the delay before a step's next attempt. */
+  readonly isBackoff?: true;
   /** The name of the step, or the id of the other job. */
   readonly name: string;
 }

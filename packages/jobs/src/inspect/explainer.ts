@@ -131,6 +131,18 @@ export class Explainer {
     const ownsDeadline = waits!.filter(({ kind, why }) => kind !== "children" || why).length === 1;
     const deadline = runAt < NEVER ? { until: runAt } : {};
     const until = runAt < NEVER && ownsDeadline ? ` until ${timeText(runAt)}` : "";
+    if (wait.isMessage)
+      return {
+        kind: "signal",
+        message: `It is waiting for a message in step ${name}${until}.`,
+        ...deadline,
+      };
+    if (wait.isBackoff)
+      return {
+        kind: "backoff",
+        message: `It is backing off in step ${name}${until}: ${wait.why}.`,
+        ...deadline,
+      };
     switch (wait.kind) {
       case "sleep":
         return { kind: "sleep", message: `It is sleeping in step ${name}${until}.`, ...deadline };
@@ -138,18 +150,6 @@ export class Explainer {
         return {
           kind: "signal",
           message: `It is waiting for the signal ${name}${until}.`,
-          ...deadline,
-        };
-      case "message":
-        return {
-          kind: "message",
-          message: `It is waiting for a message in step ${name}${until}.`,
-          ...deadline,
-        };
-      case "backoff":
-        return {
-          kind: "backoff",
-          message: `It is backing off in step ${name}${until}: ${wait.why}.`,
           ...deadline,
         };
       case "job": {

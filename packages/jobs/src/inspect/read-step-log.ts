@@ -30,7 +30,7 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
     )
     .map(({ key, step, since }) => {
       const { kind: stored, name } = parseEntryKey(key);
-      const kind = stored === "failure" ? "step" : stored;
+      const kind = stored === "failure" ? "step" : stored === "message" ? "signal" : stored;
       const until = step.until === NEVER ? undefined : step.until;
       const end =
         kind === "children"
@@ -43,6 +43,7 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
         startedAt: since,
         until,
         ...end,
+        ...(stored === "message" && { isMessage: true as const }),
         ...(step.error && { error: describeError(error) }),
       };
     });
@@ -62,8 +63,7 @@ function endOfStep(kind: StepInfo["kind"], stored: LoggedStep, { now, finishedAt
   if (result !== undefined) return { state: "done", endedAt: at, result };
   // Nothing is written when a deadline passes.
   const endedAt = at ?? (kind !== "step" && until <= (finishedAt ?? now) ? until : undefined);
-  if (endedAt !== undefined)
-    return { state: kind === "signal" || kind === "message" ? "timed-out" : "done", endedAt };
+  if (endedAt !== undefined) return { state: kind === "signal" ? "timed-out" : "done", endedAt };
   return { state: finishedAt === undefined ? "waiting" : "abandoned", endedAt: finishedAt };
 }
 

@@ -4,11 +4,18 @@ import type { JobRecord, StoredWait } from "./job-record.js";
 import type { EntryWrite } from "./journal-entry.js";
 
 /** A wait that a handler has reached, and that has not ended. */
-export interface OpenWait extends StoredWait {
+export interface OpenWait extends Pick<StoredWait, "name" | "why"> {
+  readonly kind: "sleep" | "signal" | "message" | "children" | "backoff";
   /** When the handler first reached the wait. */
   readonly since: number | undefined;
   /** The deadline, or `NEVER`. */
   readonly until: number;
+}
+
+/** Released programs and processes know only some kinds, so the others are stored with a flag. */
+export function storedWait({ kind, name, why }: OpenWait): StoredWait {
+  if (kind === "message") return { kind: "signal", name, isMessage: true };
+  return kind === "backoff" ? { kind: "sleep", name, why, isBackoff: true } : { kind, name, why };
 }
 
 /** The end of a run whose handler is abandoned. Without waits, the job is handed back. */

@@ -23,7 +23,14 @@ import {
   textOf,
   type WaitingEntry,
 } from "./job-record.js";
-import { isFinalFailure, leanOutcome, type Outcome, type Pause, usesAttempt } from "./outcome.js";
+import {
+  isFinalFailure,
+  leanOutcome,
+  type Outcome,
+  type Pause,
+  storedWait,
+  usesAttempt,
+} from "./outcome.js";
 import { parseConfig } from "./queue-config.js";
 import { indexFor } from "./queue-keys.js";
 import { retryDelayMs } from "./retry-delay.js";
@@ -157,7 +164,7 @@ export class QueueChange {
 
   #pause({ id, claim }: ClaimedJob, record: JobRecord, { waits: open, doubtMs }: Pause): void {
     const { keys } = this.store;
-    const waits = open.map(({ kind, name, why }) => ({ kind, name, why }));
+    const waits = open.map(storedWait);
     const runAt = Math.min(...open.map(({ until }) => until));
     const certainAt = this.store.now() + doubtMs;
     const key = keys.unconfirmed(claim.entry.worker) + sortable(certainAt) + id;

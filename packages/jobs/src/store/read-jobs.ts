@@ -122,7 +122,7 @@ export function infoOf(
     error: record.error,
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
-    ...(waits && { waitingFor: waits.map(({ kind, name }) => ({ kind, name })) }),
+    ...(waits && { waitingFor: waits.map(({ why, ...wait }) => wait) }),
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
   };
 }

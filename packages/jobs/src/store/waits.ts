@@ -67,7 +67,7 @@ export async function notifyJob(change: QueueChange, job: StoredJob): Promise<vo
     // The worker would otherwise end the attempt with the record that it has claimed.
     if (claim !== undefined)
       change.draft.put(change.store.keys.active(id), JSON.stringify(claim.entry));
-  } else if (record.waits?.some(({ kind }) => kind === "signal" || kind === "message")) {
+  } else if (record.waits?.some(({ kind }) => kind === "signal")) {
     // The name does not matter, since a deploy may have changed what the handler waits for.
     change.promote(job);
   }
@@ -130,10 +130,10 @@ export async function cancelGracefully(change: QueueChange, job: StoredJob): Pro
 export async function runNow(change: QueueChange, job: StoredJob): Promise<boolean> {
   const { store, draft } = change;
   const { state, waits } = job.record;
-  const timed = waits?.filter(({ kind }) => kind === "sleep" || kind === "backoff");
+  const timed = waits?.filter(({ kind }) => kind === "sleep");
   if (state !== "delayed" || timed?.length === 0) return false;
-  for (const { kind, name } of timed ?? []) {
-    if (kind === "sleep") {
+  for (const { name, isBackoff } of timed ?? []) {
+    if (!isBackoff) {
       const key = store.keys.step(job.id, `sleep/${name}`);
       const stored = await change.value<StoredStep>(key);
       draft.put(key, finishedStep({ since: stored?.since, at: store.now() }, undefined));

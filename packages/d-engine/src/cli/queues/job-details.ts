@@ -76,7 +76,13 @@ function timelineTable({ attemptLog, steps, state }: InspectedDetails): string[]
       ...times(startedAt, child.endedAt),
       shortened(errorText(child.error)),
     ]);
-    const own = [`  ${kind}`, name, step.state, ...times(startedAt, endedAt), outcomeOf(step)];
+    const own = [
+      `  ${step.isMessage ? "message" : kind}`,
+      name,
+      step.state,
+      ...times(startedAt, endedAt),
+      outcomeOf(step),
+    ];
     return { at: startedAt ?? endedAt ?? 0, rows: [own, ...childRows] };
   });
   const rows = [...attempts, ...parts].sort((a, b) => a.at - b.at).flatMap((one) => one.rows);

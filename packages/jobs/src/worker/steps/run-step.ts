@@ -209,7 +209,11 @@ function whyBackoff({ entry: { failures, error } }: Call): string {
 }
 
 function finalFailure({ name, entry }: Call): Ended {
-  return { error: new StepFailedError(name, entry.failures!, replayError(entry.error!)) };
+  const thrown = replayError(entry.error!);
+  const fields = typeof thrown === "object" && thrown !== null ? thrown : undefined;
+  const cause =
+    thrown instanceof Error ? thrown : replayError({ ...describeError(thrown), fields });
+  return { error: new StepFailedError(name, entry.failures!, cause as Error) };
 }
 
 /** Replays a failure that the handler has caught. If only the original error will do, the step runs again. */
