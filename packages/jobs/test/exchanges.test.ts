@@ -2,7 +2,7 @@ import { isWaitingExchange } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
 import { queue } from "../src/index.js";
-import { testEngine } from "./engine-bed.js";
+import { block, testEngine } from "./engine-bed.js";
 import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
 
 type Client = QueueBed["client"];
@@ -190,14 +190,19 @@ describe("an idle worker", () => {
         Promise.all([send(), resolve()]).then(([result]) => result),
       ),
     );
+    const beforeAt = Date.now();
     await using _ = jobs.work(({ token }) => token);
     await waiting;
+    await client.get("any");
+    // The stamp lacks the time that the request took to reach the leader, so the wait must be longer.
+    const slackMs = Date.now() - beforeAt + 2;
+    block(2 * slackMs);
     const { id } = await jobs.add(1);
     // Nothing has been sent since the add, so the claim was applied with it.
     const [active] = (await client.range({ prefix: "_coordination/jobs/q/data/" })).entries;
     expect(await jobs.result(id)).toBe(active!.modRevision + 1);
     const { addedAt, startedAt } = (await jobs.get(id))!;
-    expect(startedAt).toBeGreaterThanOrEqual(addedAt - 2);
+    expect(startedAt).toBeGreaterThanOrEqual(addedAt - slackMs);
   });
 });
 
