@@ -157,6 +157,67 @@ describe("a graceful cancellation", () => {
     );
   });
 
+  it(
+    "reaches children, which undo their work although their parent has ended",
+    withQueue(async (bed) => {
+      const undone: unknown[] = [];
+      const handler = async (job: Job<unknown>) => {
+        if (job.data === "plain") return await once(job.signal, "abort");
+        const kids = ["waiting", "running", "plain"].map((data) => ({ data }));
+        try {
+          if (job.data === "running") await job.step("book", () => bed.cluster.advance(3_000));
+          return await (job.data === "parent" ? job.children("all", "q", kids) : job.waitFor("go"));
+        } finally {
+          await job.step("undo", () => undone.push(job.data));
+        }
+      };
+      bed.work(handler, { concurrency: 4 });
+      const { id } = await bed.jobs.add("parent");
+      await bed.cluster.advance(1_000);
+      await bed.jobs.cancel(id, { graceful: true });
+      await bed.drained(5_000);
+      expect(undone.sort()).toEqual(["parent", "running", "waiting"]);
+      expect((await bed.keys()).filter((key) => !key.startsWith("live/"))).toEqual([]);
+    }),
+  );
+
+  it(
+    "does not lose the steps with which the handler is already undoing its work",
+    withQueue(async (bed) => {
+      const done: string[] = [];
+      const handler = async (job: Job<unknown>) => {
+        await job.step("ship", () => Promise.reject("no"), { attempts: 1 }).catch(String);
+        await job.step("refund", ({ attempt }) =>
+          attempt > 1 ? done.push("refund") : Promise.reject("no"),
+        );
+        await job.step("restock", () => done.push("restock"));
+      };
+      bed.work(handler, { stepDefaults: { attempts: 2, backoff: { fixedMs: 2_000 } } });
+      const { id } = await bed.jobs.add(null);
+      await bed.cluster.advance(1_000);
+      await bed.jobs.cancel(id, { graceful: true });
+      await expect(bed.jobs.result(id)).rejects.toThrow("may not have finished undoing");
+      expect(done).toEqual(["refund"]);
+      await bed.jobs.retry(id);
+      expect([await bed.jobs.result(id), done]).toEqual([undefined, ["refund", "restock"]]);
+    }),
+  );
+
+  it("passes over a step that a deploy has added, and a function that is not awaited yet", async () => {
+    const { jobs, until } = await testQueue();
+    let isDeployed = false;
+    jobs.work(async (job) => {
+      if (isDeployed) await job.step("new", () => 0);
+      const [first, second] = ["a", "b"].map(async (name) => await job.waitFor(name));
+      return await first!.then(() => second).catch(({ name }) => name);
+    });
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    isDeployed = true;
+    await jobs.cancel(id, { graceful: true });
+    expect(await jobs.result(id)).toBe("JobCanceledError");
+  });
+
   it("removes a job that has not started", async () => {
     const { jobs, keys } = await testQueue();
     const { id } = await jobs.add(null);

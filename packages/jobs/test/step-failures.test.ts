@@ -135,13 +135,15 @@ describe("a step without attempts", () => {
       "no card",
       402,
     ]);
-    expect([calls, warnings]).toEqual([["card", "wallet", "wallet"], []]);
+    expect(calls).toEqual(["card", "wallet", "wallet"]);
+    expect(warnings).toEqual([expect.stringContaining("does not run again")]);
   });
 
   it.each([
     { notifies: false, wrap: () => new Error("another") },
     { notifies: true, wrap: (error: unknown) => error },
     { notifies: true, wrap: (cause: unknown) => new Error("wrapped", { cause }) },
+    { notifies: true, wrap: (error: unknown) => new Error(`quoted: ${(error as Error).message}`) },
   ])("runs again if its error leaves the handler (%#)", async ({ notifies, wrap }) => {
     const { jobs, onError, warnings } = await testQueue();
     const { step } = services({ card: 2 });
@@ -175,6 +177,23 @@ describe("a step without attempts", () => {
     expect([calls, await client.getString("done")]).toEqual([["a", "b", "a", "b"], "x"]);
   });
 
+  it.each<[string, (error: Declined) => unknown]>([
+    ["its class", (error) => error instanceof Declined],
+    ["an instance in it", (error) => error.response.socket.size === 0],
+  ])("keeps to its branch if the handler tests %s", async (_, isDeclined) => {
+    const { jobs, until } = await testQueue();
+    const { calls, step } = services({ card: 9 });
+    jobs.work(async (job) => {
+      await step(job, "card").catch((error) => step(job, isDeclined(error) ? "wallet" : "alarm"));
+      await job.waitFor("go");
+    });
+    const { id } = await jobs.add(null, { attempts: 1 });
+    await until(id, "delayed");
+    await jobs.send(id, "go");
+    await jobs.result(id);
+    expect(calls).toEqual(["card", "wallet", "card"]);
+  });
+
   it("fails the job after too many caught failures", async () => {
     const { jobs, onError } = await testQueue();
     const handler = async (job: Job<unknown>) => {
@@ -187,6 +206,58 @@ describe("a step without attempts", () => {
 });
 
 describe("retry", () => {
+  it.each([
+    { fromStep: ["flight", "hotel"], again: "flight,pay flight,hotel,pay hotel,car" },
+    { fromStep: ["pay hotel"], again: "pay hotel,car" },
+    { fromStep: [], again: "car" },
+  ])("runs parallel and inner steps again from $fromStep", async ({ fromStep, again }) => {
+    const { jobs, onError, until } = await testQueue();
+    const { calls, step } = services({ car: 1 });
+    const handler = async (job: Job<unknown>) => {
+      const book = (name: string) =>
+        job.step(name, async () => {
+          await job.step(`find ${name}`, () => calls.push(name));
+          await step(job, `pay ${name}`);
+        });
+      await Promise.all([book("flight"), book("hotel")]);
+      await step(job, "car").catch((error) => step(job, "undo").then(() => Promise.reject(error)));
+    };
+    jobs.work(handler, { onError, stepDefaults: { attempts: 1 } });
+    const { id } = await jobs.add(null);
+    await until(id, "failed");
+    calls.length = 0;
+    await expect(jobs.retry(id, { fromStep: "flight" })).rejects.toThrow(
+      'ran beside step "flight"',
+    );
+    await jobs.retry(id, { fromStep });
+    await jobs.result(id);
+    expect(calls.sort()).toEqual(again.split(",").sort());
+  });
+
+  it.each([false, true])(
+    "runs failed children again (after a step with attempts: %s)",
+    async (undoes) => {
+      const { jobs, onError, until } = await testQueue();
+      const { calls, step } = services({ bob: 1 });
+      const handler = async (job: Job<string>) => {
+        if (job.data) return await step(job, job.data, { attempts: 1 });
+        const [, bob] = await job.children("all", jobs, [{ data: "ann" }, { data: "bob" }], {
+          allSettled: true,
+        });
+        if (bob!.status === "fulfilled") return "done";
+        await step(job, "after", undoes ? { attempts: 1 } : undefined);
+        throw bob!.reason;
+      };
+      jobs.work(handler, { onError });
+      const { id } = await jobs.add(null);
+      await until(id, "failed");
+      if (undoes) await expect(jobs.retry(id)).rejects.toThrow("may have undone");
+      await jobs.retry(id, undoes ? { fromStep: "all" } : {});
+      await jobs.result(id);
+      expect(calls.slice(3)).toEqual(undoes ? ["ann", "bob"] : ["bob"]);
+    },
+  );
+
   it("clears the failure that ended the job and those beside it, but no earlier one", async () => {
     const { jobs, onError, until } = await testQueue();
     const { calls, step } = services({ card: 1, mail: 1, text: 1 });

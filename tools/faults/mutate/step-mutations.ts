@@ -77,7 +77,7 @@ export const stepMutations: readonly Mutation[] = [
   {
     name: "caught-failure-is-forgotten",
     breaks: "a handler that has caught a failure keeps to its branch",
-    file: "packages/jobs/src/worker/steps/escaped-failures.ts",
+    file: "packages/jobs/src/worker/steps/review-end.ts",
     find: "entry.order! > lastCall",
     replace: "entry.order! >= lastCall",
     tests: ["packages/jobs/test/step-failures.test.ts"],

@@ -73,9 +73,9 @@ function callerFrames(): string[] {
   }
 }
 
-/** Removes the lines of a stack trace that differ from one task to the next. */
+/** Removes the lines of a stack trace that name our frames, since those differ from run to run. */
 export function withoutTaskFrames(stack: string): string {
-  return stack.replace(/\n +at (?:async )?(?:\w+\.)?d-engine: task .*/g, "");
+  return stack.replace(/\n +at (?:async )?(?:\w+\.)?d-engine: .*/g, "");
 }
 
 /** Assigns a hold to the task that awaits it, if any, and returns the hold. */

@@ -201,6 +201,25 @@ describe("queue retry, remove, pause and resume", () => {
     expect(await waiting(jobs)).toEqual(["d", "c", "b"]);
   });
 
+  it("retries a job from a step", async () => {
+    const jobs = queue(engine.client(), "sagas");
+    let charges = 0;
+    await using _ = jobs.work(
+      async (job) => {
+        const charge = await job.step("charge", () => ++charges);
+        return job.step("ship", () => charge > 1 || Promise.reject(new Error("no van")), {
+          attempts: 1,
+        });
+      },
+      { onError: () => undefined },
+    );
+    await expect(jobs.result((await jobs.add(null, { id: "a" })).id)).rejects.toThrow("no van");
+    expect((await run("show", "sagas", "a")).out).toMatch(/step +ship +failed .* Error: no van/);
+    expect((await run("retry", "sagas", "--all", "--from-step", "charge")).code).toBe(2);
+    expect(await json("retry", "sagas", "a", "--from-step", "charge")).toEqual({ retried: 1 });
+    expect(await jobs.result("a")).toBe(true);
+  });
+
   it("succeeds if --all finds no failed job", async () => {
     await queue(engine.client(), "healthy").add(null);
     const out = 'queue "healthy" has no failed jobs\n';

@@ -291,7 +291,11 @@ export const checkCancel = declareCall("cancel", {
 });
 export const checkRetry = declareCall("retry", {
   id: isName,
-  options: isOptions<RetryOptions>({ fromStep: isName }),
+  options: isOptions<RetryOptions>({
+    fromStep: (value, call, name) => {
+      for (const step of [value].flat()) isName(step, call, name);
+    },
+  }),
 });
 export const checkRemoveAll = declareCall("removeAll", { state: isState });
 const isFollowOptions = isOptions<FollowOptions>({ signal: CALL_CHECKS.signal });

@@ -183,7 +183,7 @@ export interface StepContext {
 /** What a step returns after its value has been through JSON. A `Date` becomes a string, for example. */
 export type StepResult<Value> = unknown extends Value
   ? Value
-  : Value extends { toJSON(): infer Json }
+  : Value extends Record<"toJSON", () => infer Json>
     ? Json
     : Value extends string | number | boolean
       ? Value

@@ -102,8 +102,9 @@ export interface ChangeOptions {
 export interface CancelOptions extends ChangeOptions {
   /**
    * Lets the handler undo its work. Running steps finish first, although their `signal` aborts. Then
-   * the current or next step or wait throws a `JobCanceledError`, and later steps run as usual. A job
-   * that is not running and has stored no step is removed at once.
+   * the current or next step or wait throws a `JobCanceledError`, and later steps run as usual.
+   * Unfinished children are canceled gracefully too. A job that is not running and has stored no step
+   * is removed at once.
    * @defaultValue false
    */
   readonly graceful?: boolean;
@@ -119,9 +120,10 @@ export interface PostOptions extends ChangeOptions {
 export interface RetryOptions {
   /**
    * Forgets the step or wait with this name, and all that began after it had ended. They run again.
-   * Steps that had succeeded get new idempotency keys.
+   * Steps that had succeeded get new idempotency keys. For steps that ran side by side, pass a list. An
+   * empty list runs only the failed step again, whatever the handler did after the failure.
    */
-  readonly fromStep?: string;
+  readonly fromStep?: string | readonly string[];
 }
 
 /** Options for `add`. */

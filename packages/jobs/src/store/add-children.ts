@@ -116,7 +116,10 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
     if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
     const rewind = await planRewind(ofChildren, { id, record });
     // The child has undone its work, so its failure stands until it is retried from a step.
-    if (rewind instanceof Error) return;
+    if (rewind instanceof Error) {
+      const error = { name: job!.record.error!.name, message: rewind.message };
+      return draft.put(endedKey, JSON.stringify({ ...ended, error }));
+    }
     rewind();
     if (job === undefined) ofChildren.insert(id, record, child.json);
     else ofChildren.revive(job, { parent });

@@ -149,6 +149,8 @@ export interface ActiveEntry extends Entry {
   readonly afterCancel?: "suspend" | "restart" | undefined;
   /** Whether the job was canceled gracefully during this run. */
   readonly isCanceling?: true;
+  /** Whether its parent has ended since. A run without steps is then canceled outright. */
+  readonly isOrphan?: true;
 }
 
 /** The value of `next/GROUP`. */

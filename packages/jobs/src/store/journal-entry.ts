@@ -45,6 +45,8 @@ export type StoredError =
       readonly message: string;
       readonly stack?: string | undefined;
       readonly fields?: object | undefined;
+      /** Whether the error had a class of its own, or fields that are not plain. */
+      readonly isLossy?: true | undefined;
       readonly cause?: StoredError | undefined;
     }
   | { readonly value?: unknown };
@@ -61,8 +63,10 @@ export interface JournalEntry {
   readonly isConcurrent?: true | undefined;
   /** Whether a deploy has put the call ahead of stored ones. */
   readonly isInserted?: true | undefined;
-  /** Whether a step's function made the call, so that a replay does not. */
-  readonly isNested?: true | undefined;
+  /** The outermost step whose function made the call. A replay skips the call with that step. */
+  readonly within?: string | undefined;
+  /** Set for a step with `attempts` in a job that has had children. */
+  readonly mayUndo?: true | undefined;
   /** When the call began and ended. */
   readonly since?: number | undefined;
   readonly at?: number | undefined;
@@ -107,6 +111,6 @@ export function parseEntryKey(key: string): { kind: CallKind | "failure"; name: 
 
 /** Returns an entry without its outcome and its times, for a call that is to run again. */
 export function reopened(entry: JournalEntry): JournalEntry {
-  const { after, lagMs, isConcurrent, isInserted, isNested, generation, digest } = entry;
-  return { after, lagMs, isConcurrent, isInserted, isNested, generation, digest };
+  const { after, lagMs, isConcurrent, isInserted, within, generation, digest } = entry;
+  return { after, lagMs, isConcurrent, isInserted, within, generation, digest };
 }

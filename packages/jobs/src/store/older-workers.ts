@@ -11,15 +11,20 @@ export function ignoresJournals(card: Uint8Array): boolean {
   return card.length > 0 && !parse<WorkerCard>(card).readsJournals;
 }
 
+/** Whether a worker that ignores journals could run the job. */
+export async function hasOlderWorkers(store: QueueReader, { claim }: StoredJob): Promise<boolean> {
+  if (claim !== undefined && claim.entry.knows === undefined) return true;
+  const { entries } = await store.read({ prefix: store.keys.workers });
+  return entries.some(({ value }) => ignoresJournals(value));
+}
+
 /** @throws EngineError `VERSION_MISMATCH` if a worker that does not support `call` could run the job */
 export async function refuseOlderWorkers(
   store: QueueReader,
-  { claim }: StoredJob,
+  job: StoredJob,
   call: string,
 ): Promise<void> {
-  const { entries } = await store.read({ prefix: store.keys.workers });
-  const isRunByOlder = claim !== undefined && claim.entry.knows === undefined;
-  if (!isRunByOlder && !entries.some(({ value }) => ignoresJournals(value))) return;
+  if (!(await hasOlderWorkers(store, job))) return;
   const what = `queue ${JSON.stringify(store.name)} has a worker older than 0.5.0, which does not support this call`;
   throw new EngineError("VERSION_MISMATCH", `${call}: ${what}; upgrade or stop that worker`);
 }

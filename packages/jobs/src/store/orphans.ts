@@ -57,11 +57,18 @@ function cancelSome(
         textOf(key),
         suspends ? JSON.stringify({ ...child, isSuspended: true }) : undefined,
       );
-      return { child, change, job: await change.load(child.id) };
+      const [job, isUndoing] = await Promise.all([
+        change.load(child.id),
+        !suspends && change.value(change.store.keys.cancellation(child.id)),
+      ]);
+      return { child, change, job, isUndoing };
     });
-    for (const { child, change, job } of await Promise.all(loads)) {
-      if (job?.record.parent !== undefined && job.record.finishedAt === undefined)
-        await change.remove(job, { suspends });
+    for (const { child, change, job, isUndoing } of await Promise.all(loads)) {
+      if (job?.record.parent !== undefined && job.record.finishedAt === undefined) {
+        // A child that was canceled gracefully gets to undo its work.
+        if (!isUndoing || job.claim?.entry.isCanceled) await change.remove(job, { suspends });
+        else if (job.claim) change.markActive({ ...job, claim: job.claim }, { isOrphan: true });
+      }
       if (job !== undefined || suspends) continue;
       change.draft.clear(change.store.keys.steps(child.id));
       if (child.brood === undefined) continue;

@@ -1,7 +1,7 @@
 import type { Transaction } from "@d-engine/coordination";
 import { isPassing, runningOn } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
-import type { JobState } from "../api/job-types.js";
+import type { JobState, RetryOptions } from "../api/job-types.js";
 import { HISTORY } from "../history/stored-history.js";
 import type { Bulk, Repair } from "./bulk.js";
 import { reviveDeduped } from "./dedupe.js";
@@ -25,7 +25,10 @@ export const cancelJob: Repair = (change, job) => {
 };
 
 /** Without `skipsRefused`, it throws if the job can only be retried from a step. */
-export function retryJob(how: { fromStep?: string | undefined; skipsRefused?: true }): Repair {
+export function retryJob(how: {
+  fromStep?: RetryOptions["fromStep"];
+  skipsRefused?: true;
+}): Repair {
   return async (change, job) => {
     const { state, dedupe, brood } = job.record;
     if (state !== "failed") return false;

@@ -1,5 +1,6 @@
 /* What `retry` does to the journal of a failed job. */
 import { EngineError } from "@d-engine/core";
+import type { RetryOptions } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
 import { markOrphans } from "./family.js";
 import type { StoredJob } from "./job-record.js";
@@ -23,27 +24,31 @@ interface PastCall extends ReturnType<typeof parseEntryKey> {
 export async function planRewind(
   change: QueueChange,
   job: StoredJob,
-  fromStep?: string,
+  fromStep?: RetryOptions["fromStep"],
 ): Promise<(() => void) | EngineError> {
   const { keys } = change.store;
   const journal = await readJournal(change.store, job);
   const calls = callsOf(journal);
-  const named = calls.filter(({ name }) => name === (fromStep ?? job.record.failedStep));
-  const later = calls.filter((call) => named.some((one) => isLater(call, one)));
+  const culprit = calls.find(
+    (call) => call.name === job.record.failedStep && (hasFailed(call) || hasFailedChild(call)),
+  );
+  const undoing = culprit && calls.find((call) => mayUndo(call, culprit));
+  const names = [fromStep ?? []].flat();
+  const named = calls.filter(({ name }) => names.includes(name));
   const refusal =
-    fromStep === undefined
-      ? refuseUndone(job.id, named, later)
-      : refuseUnknown(job.id, fromStep, calls);
+    refuseUnknown(job.id, names, calls) ??
+    (undoing && fromStep === undefined ? refuseUndone(job.id, culprit, undoing) : undefined) ??
+    (undoing && typeof fromStep === "string" ? refuseSiblings(job.id, named, calls) : undefined);
   if (refusal !== undefined) return refusal;
-  const forgotten = new Set(fromStep === undefined ? [] : [...named, ...later]);
+  const forgotten = withLaterCalls(named, calls);
   // Children that have failed keep their identity, as a failed step keeps its idempotency key.
-  for (const call of named) if (hasFailedChild(call)) forgotten.delete(call);
+  for (const call of named) if (!undoing && hasFailedChild(call)) forgotten.delete(call);
   return () => {
     for (const call of calls) {
-      const isNamed = named.includes(call);
+      const isNamed = names.length === 0 ? call === culprit : named.includes(call);
       if (forgotten.has(call)) forget(change, job, call, isNamed);
       // The handler has not acted on a failure that no call has followed.
-      else if (hasFailed(call) && (isNamed || !calls.some((other) => isLater(other, call)))) {
+      else if (isNamed || (hasFailed(call) && !calls.some((other) => isLater(other, call)))) {
         const isRetried = call.kind === "children" || undefined;
         const entry: JournalEntry = { ...reopened(call.entry), isRetried };
         change.draft.put(keys.entry(job.id, call.key), JSON.stringify(entry));
@@ -69,9 +74,34 @@ function callsOf({ entries, steps, children }: LoadedJournal): PastCall[] {
   });
 }
 
+function withLaterCalls(named: readonly PastCall[], calls: readonly PastCall[]): Set<PastCall> {
+  const outer = calls.filter(({ entry }) => !entry.within);
+  const firsts = outer.filter((call) =>
+    named.some(({ entry, name }) => (entry.within ?? name) === call.name),
+  );
+  const later = outer.filter((call) => firsts.some((first) => isLater(call, first)));
+  const whole = new Set([...named, ...later].map(({ name }) => name));
+  const inner = calls.filter(({ entry: { within, order = Number.POSITIVE_INFINITY } }) => {
+    if (within === undefined) return false;
+    return (
+      whole.has(within) ||
+      named.some(({ entry }) => entry.within === within && entry.order! < order)
+    );
+  });
+  return new Set([...named, ...firsts, ...later, ...inner]);
+}
+
+/** Programs of 0.4.0 retry a parent whatever it did after a child had failed. Their steps have no `attempts`. */
+function mayUndo(call: PastCall, failed: PastCall): boolean {
+  const hasEffects = ["step", "failure", "children"].includes(call.kind);
+  return (
+    (failed.kind === "children" ? call.entry.mayUndo === true : hasEffects) && isLater(call, failed)
+  );
+}
+
 /** Whether the handler made `call` after it had got the outcome of `first`. */
 function isLater(call: PastCall, first: PastCall): boolean {
-  if (call === first) return false;
+  if (call === first || call.entry.within) return false;
   const { after, order, clearedOrder, isInserted } = first.entry;
   if (after !== undefined && call.entry.after !== undefined) {
     const position = isInserted && !call.entry.isInserted ? after : (order ?? clearedOrder);
@@ -91,14 +121,11 @@ function hasFailedChild({ children }: PastCall): boolean {
 
 function hasFailed(call: PastCall): boolean {
   const { order, threw, failures } = call.entry;
-  if (order !== undefined) return threw === "failure" && call.kind !== "failure";
+  if (order !== undefined) return threw !== undefined && call.kind !== "failure";
   return failures !== undefined || hasFailedChild(call);
 }
 
-function refuseUndone(id: string, named: PastCall[], later: PastCall[]): EngineError | undefined {
-  const failed = named.find(({ entry }) => entry.threw === "failure");
-  const next = later.find(({ kind }) => ["step", "failure", "children"].includes(kind));
-  if (failed === undefined || next === undefined) return undefined;
+function refuseUndone(id: string, failed: PastCall, next: PastCall): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
     `retry: job ${JSON.stringify(id)} ran step ${JSON.stringify(next.name)} after step ${JSON.stringify(failed.name)} ` +
@@ -106,10 +133,32 @@ function refuseUndone(id: string, named: PastCall[], later: PastCall[]): EngineE
   );
 }
 
-function refuseUnknown(id: string, step: string, calls: PastCall[]): EngineError | undefined {
+/** Only the caller knows whether the steps beside the named one were undone too. */
+function refuseSiblings(id: string, named: PastCall[], calls: PastCall[]): EngineError | undefined {
+  const isBeside = (call: PastCall) =>
+    named.every(
+      (one) => one !== call && !one.entry.within && !isLater(call, one) && !isLater(one, call),
+    );
+  const sibling = calls.find(
+    (call) =>
+      call.stored &&
+      !call.entry.within &&
+      ["step", "children"].includes(call.kind) &&
+      isBeside(call),
+  );
+  if (sibling === undefined) return undefined;
+  return new EngineError(
+    "INVALID_REQUEST",
+    `retry: step ${JSON.stringify(sibling.name)} of job ${JSON.stringify(id)} ran beside step ${JSON.stringify(named[0]!.name)}, ` +
+      "and may have been undone too; pass fromStep as a list of all the steps to start from",
+  );
+}
+
+function refuseUnknown(id: string, steps: string[], calls: PastCall[]): EngineError | undefined {
   // If the first step has failed, nothing may be stored.
   const isEmpty = calls.every(({ entry, stored }) => (entry.after ?? stored?.since) === undefined);
-  if (isEmpty || calls.some(({ name }) => name === step)) return undefined;
+  const step = steps.find((one) => calls.every(({ name }) => name !== one));
+  if (isEmpty || step === undefined) return undefined;
   const message = `retry: job ${JSON.stringify(id)} has no step ${JSON.stringify(step)}; inspect the job to see its steps`;
   return new EngineError("INVALID_REQUEST", message);
 }

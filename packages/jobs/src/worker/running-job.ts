@@ -65,6 +65,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   onNotice: (() => void) | undefined;
   readonly settings: StepSettings;
   #isCanceling = false;
+  /** Whether the attempt itself must remove its job. */
+  #isCanceled = false;
   readonly #signal = new LazySignal();
   readonly #host: AttemptHost<Data>;
   #data: Data | undefined;
@@ -200,10 +202,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   onClaimRead(entry: ActiveEntry | undefined): void {
-    const { id } = this.claim.job;
+    const { id, record } = this.claim.job;
+    const mayHaveSteps = this.#steps !== undefined || record.startedAt !== undefined;
     if (entry === undefined) {
       if (this.outcome === undefined) this.stop(() => overError(id));
-    } else if (entry.isCanceled) {
+    } else if (entry.isCanceled || (entry.isOrphan && !mayHaveSteps)) {
+      this.#isCanceled = !entry.isCanceled;
       this.stop(() => new EngineError("LOCK_LOST", `job ${JSON.stringify(id)} was canceled`));
     } else if (entry.isCanceling && !this.#isCanceling) {
       this.#isCanceling = true;
@@ -309,7 +313,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #end(outcome: Outcome, error?: unknown): void {
     if (this.outcome !== undefined) return;
-    this.outcome = outcome;
+    this.outcome = this.#isCanceled ? { kind: "canceled" } : outcome;
     this.error = error;
     this.#timer?.cancel();
     this.#graceTimer?.cancel();

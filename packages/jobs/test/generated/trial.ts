@@ -99,7 +99,7 @@ export class Trial {
       if (job?.state !== "failed")
         return void story.problems.push(`no end: ${job?.reason?.message}`);
       const { name, message } = job.error!;
-      if (!/planned|lost the job|did not finish/.test(message))
+      if (!/planned|lost the job|did not finish|may have undone/.test(message))
         return void story.problems.push(`failed: ${message}`);
       // A child that has undone its work stays failed.
       if (

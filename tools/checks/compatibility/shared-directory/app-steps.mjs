@@ -41,6 +41,20 @@ export function openMixedQueue(queue, client) {
         { onFailed: (tx, job) => tx.put(`failed/${job.id}`, "noted"), onError: () => undefined },
       );
     },
+    /** Starts a worker that needs the journal. */
+    async workWithJournal() {
+      worker = jobs.work(async (job) => {
+        await job.step("first", () => runs.push(job.id), { attempts: 2 });
+        return await job.receive("message");
+      });
+    },
+    /** @param {string} id */
+    post: (id) => jobs.post(id, "posted"),
+    /** @param {string} id */
+    reason: async (id) => (await jobs.inspect(id))?.reason?.message,
+    /** @param {string} id */
+    cancel: (id) => jobs.cancel(id),
+    abandon: async () => await worker?.close({ timeoutMs: 0 }),
     runAllNow: () => jobs.runAllNow(),
     stop: async () => await worker?.close(),
   };

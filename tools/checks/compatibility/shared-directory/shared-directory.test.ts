@@ -232,6 +232,33 @@ describe.each(releases)(
               expect(await pausing.call("mixed", "result", id)).toBe("in steps");
             expect(await resuming.call("mixed", "runs")).toEqual(["child"]);
           });
+
+          it.runIf(release.version === "0.4.0")(
+            "holds back new features while an old worker is registered",
+            async () => {
+              const apps = { [first]: await share(first), [second]: await share(second) };
+              const [old, recent] = [apps.old!, apps.new!];
+              // This job takes up the old worker's only slot.
+              await old.call("mixed", "add", "hangs");
+              await old.call("mixed", "workInSteps");
+              await expect.poll(() => old.call("mixed", "state", "hangs")).toBe("active");
+              await recent.call("mixed", "workWithJournal");
+              await recent.call("mixed", "add", "held");
+              await expect
+                .poll(() => recent.call("mixed", "reason", "held"))
+                .toContain("older than 0.5.0");
+              await expect.poll(() => old.call("mixed", "reason", "held")).toContain("sleeping");
+              await expect(recent.call("mixed", "post", "held")).rejects.toMatchObject({
+                code: "VERSION_MISMATCH",
+              });
+              expect(await recent.call("mixed", "runs")).toEqual([]);
+              await old.call("mixed", "cancel", "hangs");
+              await old.call("mixed", "abandon");
+              await recent.call("mixed", "post", "held");
+              await recent.call("mixed", "runAllNow");
+              expect(await old.call("mixed", "result", "held")).toBe("posted");
+            },
+          );
           return;
         }
 

@@ -146,7 +146,12 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
       .argument("[id]", "job id")
       .option("--all", all, false);
     if (repair === RETRY)
-      command.option("--from-step <step>", "run this step and all later ones again");
+      command.option(
+        "--from-step <step>",
+        "run this step and all later ones again; repeat it for steps that ran side by side",
+        (step: string, before?: string | string[]) =>
+          before === undefined ? step : [before, step].flat(),
+      );
     addRemoteOptions(command).action(
       (
         name: string,

@@ -13,7 +13,7 @@ import { notFound, queueNotFound } from "./job-output.js";
 
 export interface RepairOptions extends QueueOptions {
   readonly yes?: boolean;
-  readonly fromStep?: string;
+  readonly fromStep?: string | readonly string[];
 }
 
 /** A command's change to all jobs in a state. */

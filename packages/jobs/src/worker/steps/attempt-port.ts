@@ -97,5 +97,7 @@ export interface StepStore {
   /** Resolves to the number of children for which their queue had no room. */
   addChildren(children: NewChildren): Promise<number>;
   readChildren(step: string): Promise<Children | undefined>;
+  /** Cancels the unfinished children of a step gracefully. */
+  cancelChildren(step: string): Promise<void>;
   pauseQueue(until: number): Promise<void>;
 }

@@ -15,6 +15,7 @@ import {
   parse,
 } from "../../store/job-record.js";
 import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
+import { hasOlderWorkers } from "../../store/older-workers.js";
 import type { OpenWait } from "../../store/outcome.js";
 import type { QueueChange } from "../../store/queue-change.js";
 import { RELATIVE_KEYS } from "../../store/queue-keys.js";
@@ -26,6 +27,7 @@ import {
   readJournal,
 } from "../../store/read-journal.js";
 import { pauseUntil } from "../../store/repairs.js";
+import { cancelGracefully } from "../../store/waits.js";
 import type { Claim } from "../claims.js";
 import { withinHookLimit } from "../hook-limit.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
@@ -147,6 +149,22 @@ export class AttemptStore implements StepStore {
 
   readChildren(step: string): Promise<Children | undefined> {
     return this.#persist(async () => (await readChildren(this.#store, this.#job, step)).get(step));
+  }
+
+  async cancelChildren(step: string): Promise<void> {
+    const store = this.#store;
+    const open = [...((await this.readChildren(step))?.open.values() ?? [])];
+    await this.#inParts(partsOf(open), "the cancellation of the children", (children) =>
+      this.#change(true, async (_change, _job, tx) => {
+        for (const { queue, id } of children) {
+          const change = store.changesIn(tx).of(store.sibling(queue));
+          const child = await change.load(id);
+          // Otherwise the child is canceled when its parent ends.
+          if (child && !(await hasOlderWorkers(change.store, child)))
+            await cancelGracefully(change, child);
+        }
+      }),
+    );
   }
 
   pauseQueue(until: number): Promise<void> {

@@ -6,8 +6,6 @@ import { Awaited } from "./awaited.js";
 /** What a call or a handler returns or throws. */
 export type Ended = { readonly value: unknown } | { readonly error: unknown };
 
-export const INSIDE_STEP = "a step";
-
 /** One call of `step`, `sleep`, `waitFor`, `receive` or `children`, in one run of a handler. */
 export class Call {
   readonly kind: CallKind;
@@ -20,6 +18,8 @@ export class Call {
   isKnown = false;
   /** Whether this run has given the call its order. */
   isFresh = false;
+  /** Whether the outcome before it was the failure of children, or of a step with `attempts`. */
+  followsFinalFailure = false;
   /** The lock, transaction or step that waits for the call. The job cannot pause meanwhile. */
   enclosure: string | undefined;
   /** Set once the handler may get it. */

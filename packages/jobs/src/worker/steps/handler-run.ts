@@ -3,14 +3,16 @@ import { checkStepName } from "../../api/argument-checks.js";
 import { JobCanceledError } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
 import type { AttemptPort } from "./attempt-port.js";
-import { Call, type Ended, INSIDE_STEP, overError, refusing } from "./call.js";
-import { clearEscapedFailures } from "./escaped-failures.js";
+import { Call, type Ended, overError, refusing } from "./call.js";
+import { delaysCancellation } from "./cancellation.js";
 import { Journal } from "./journal.js";
 import { OpenWaits, type Wait } from "./open-waits.js";
 import { Pauser } from "./pauser.js";
 import { ReplayCheck } from "./replay-check.js";
 import { ReplayOrder } from "./replay-order.js";
+import { reviewEnd } from "./review-end.js";
 import { Scheduler } from "./scheduler.js";
+import { WorkingSteps } from "./working-steps.js";
 
 /** What a run leaves to the next, if the handler starts again within an attempt. */
 export interface RunMemory {
@@ -59,16 +61,20 @@ export class HandlerRun {
   readonly busy = new Set<Call>();
   /** The calls that may not start their work yet, each with the function that lets it. */
   readonly gated = new Map<Call, () => void>();
-  /** The number of steps' functions that are running. */
-  working = 0;
+  readonly working = new WorkingSteps();
+  /** The steps without `attempts` that have failed. */
+  readonly failed: Call[] = [];
+  /** The calls whose outcome, and whose failure, the handler has got last. */
+  lastDelivered: Call | undefined;
+  lastFailed: Call | undefined;
+  /** Whether the handler has got the failure of children, or of a step with `attempts`. */
+  hasFinalFailure = false;
   /** Whether the run has done more than replay since it loaded the journal. */
   isStale = false;
   /** Grows with each call and each outcome. */
   progress = 0;
   readonly #setup: RunSetup;
   readonly #scheduler = new Scheduler(this);
-  /** The steps without `attempts` that have failed. */
-  readonly #failed: Call[] = [];
   #loading: Promise<void> | undefined;
   #loadedAt = 0;
   /** Whether the handler is still in the microtasks that its start or the last outcome has set off. */
@@ -93,9 +99,11 @@ export class HandlerRun {
     this.advanceSoon();
   }
 
-  /** Whether a graceful cancellation has yet to reach the handler. */
+  /** Whether a graceful cancellation is to reach the handler next. */
   get isCanceling(): boolean {
-    return this.journal.loaded.cancellation !== undefined && !this.journal.hasCanceled;
+    const { loaded, hasCanceled } = this.journal;
+    if (loaded.cancellation === undefined || hasCanceled) return false;
+    return ![...this.open].some(delaysCancellation);
   }
 
   now(): number {
@@ -104,9 +112,15 @@ export class HandlerRun {
 
   /** Starts a call of the handler. `reach` must end in `replay`, `record`, `settle` or `wait`. */
   begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
-    const enclosure = this.task.enclosingFrame(this.working > 0);
-    const call = new Call(kind, name, this.#newEntry(enclosure === INSIDE_STEP), this.#onAwaited);
+    const enclosure = this.task.enclosingFrame(this.working.count > 0);
+    const call = new Call(
+      kind,
+      name,
+      this.#newEntry(this.working.stepOf(enclosure)),
+      this.#onAwaited,
+    );
     call.enclosure = enclosure;
+    call.followsFinalFailure = this.hasFinalFailure && isFinalFailure(this.lastDelivered!);
     const otherPath = this.check?.checkCall(call);
     if (otherPath !== undefined) this.fail(otherPath);
     if (this.state === "running") {
@@ -116,7 +130,7 @@ export class HandlerRun {
       this.open.add(call);
       this.busy.add(call);
       this.progress += 1;
-      if (!call.entry.isNested) this.pauser.calls += 1;
+      if (!call.entry.within) this.pauser.calls += 1;
       this.pauser.onActivity();
       void this.#drive(call, reach);
       this.advanceSoon();
@@ -187,16 +201,21 @@ export class HandlerRun {
   /** Lets the handler have the outcome of a queued call, in its turn. */
   settle(call: Call, outcome: Ended): void {
     call.outcome = outcome;
-    if (call.key.startsWith("failure/")) this.#failed.push(call);
+    if (call.key.startsWith("failure/")) this.failed.push(call);
     this.#rest(call);
-    if (call.entry.isNested) this.#resolve(call, outcome);
+    if (call.entry.within) this.#resolve(call, outcome);
     else if (this.state === "abandoned") this.#unwind(call);
   }
 
   deliver(call: Call): void {
     this.order.onDelivered(call);
     this.check?.onDelivered();
-    this.#followsFailure ||= call.entry.threw === "failure";
+    this.lastDelivered = call;
+    if (call.entry.threw === "failure") {
+      this.lastFailed = call;
+      this.#followsFailure = true;
+      this.hasFinalFailure ||= isFinalFailure(call);
+    }
     this.#isReacting = true;
     this.#reactedMs = this.port.clock.nowMs();
     this.#resolve(call, call.outcome!);
@@ -213,7 +232,8 @@ export class HandlerRun {
   end(outcome: Ended): void {
     if (this.state !== "running") return this.pauser.onContinued();
     this.leave("ended");
-    this.#conclude(() => this.#review(outcome));
+    const isPrompt = this.#isReacting;
+    this.#conclude(() => reviewEnd(this, outcome, isPrompt));
   }
 
   /** Fails the attempt in a way that the handler cannot catch. */
@@ -223,7 +243,7 @@ export class HandlerRun {
     this.#conclude(() => ({ error }));
   }
 
-  /** Abandons the run and calls the handler again, for `checkReplay`. */
+  /** Abandons the run and calls the handler again. */
   restart(): void {
     this.leave("abandoned");
     this.#conclude(() => ({ ...this.memory, check: this.check }));
@@ -237,10 +257,10 @@ export class HandlerRun {
     for (const call of this.open) if (!this.busy.has(call)) this.#unwind(call);
   }
 
-  #newEntry(isNested: boolean): JournalEntry {
-    const isConcurrent = (this.open.size > 0 && !isNested) || undefined;
+  #newEntry(within: string | undefined): JournalEntry {
+    const isConcurrent = (this.open.size > 0 && !within) || undefined;
     const entry = { after: this.order?.last ?? 0, since: this.now(), isConcurrent };
-    if (isNested) return { ...entry, lagMs: 0, isNested };
+    if (within) return { ...entry, lagMs: 0, within };
     if (this.#isReacting) return entry;
     const nowMs = this.port.clock.nowMs();
     const besideMs = isConcurrent ? Math.min(concurrentLagMsMax, nowMs - this.#setup.startedMs) : 0;
@@ -293,7 +313,7 @@ export class HandlerRun {
     if (call.entry.after === this.order.last) this.#followsFailure = false;
     await this.journal.flush();
     this.port.signal.throwIfAborted();
-    if (this.isCanceling && !call.entry.isNested) await this.#admitLater(call, true);
+    if (this.isCanceling && !call.entry.within) await this.#admitLater(call, true);
   }
 
   /** A replay must know about a call that came late, or the calls beside it could overtake it. */
@@ -396,18 +416,14 @@ export class HandlerRun {
       (error: unknown) => this.#setup.finish({ error }),
     );
   }
-
-  #review(outcome: Ended): Ended | RunMemory {
-    const hasThrown = "error" in outcome;
-    const startsAgain = hasThrown && clearEscapedFailures(this, this.#failed, outcome.error);
-    const error = hasThrown && !startsAgain ? undefined : this.check?.checkEnd(this.order.missing);
-    if (error !== undefined) return { error };
-    return startsAgain ? { ...this.memory, check: undefined } : outcome;
-  }
 }
 
 const settled = Promise.resolve();
 
 function isLateRival({ entry, isKnown }: Call): boolean {
   return entry.isConcurrent === true && entry.lagMs !== undefined && !isKnown;
+}
+
+function isFinalFailure({ entry, key }: Call): boolean {
+  return entry.threw === "failure" && !key.startsWith("failure/");
 }

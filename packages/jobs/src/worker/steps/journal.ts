@@ -90,7 +90,7 @@ export class Journal {
   detach({ key, name, entry }: Call): void {
     const hasFailed = key.startsWith("failure/");
     if (hasFailed) this.#failedUses.set(name, (this.#failedUses.get(name) ?? 0) + 1);
-    const isReusable = hasFailed || entry.isNested || entry.order === undefined;
+    const isReusable = hasFailed || entry.within || entry.order === undefined;
     if (isReusable && key !== "") this.#names.delete(name);
   }
 

@@ -31,7 +31,7 @@ export class ReplayOrder {
     this.#isStrict = isStrict;
     this.#patienceMsMax = (timeoutMs ?? Number.POSITIVE_INFINITY) / 4;
     for (const [key, entry] of entries) {
-      if (entry.after === undefined || entry.isNested) continue;
+      if (entry.after === undefined || entry.within) continue;
       const calls = this.#expected.get(entry.after) ?? new Map<string, JournalEntry>();
       this.#expected.set(entry.after, calls.set(key, entry));
     }
@@ -69,7 +69,7 @@ export class ReplayOrder {
 
   /** Returns how many milliseconds `call` should wait for the missing calls. */
   patienceFor(call: Call): number {
-    if (call.entry.isInserted || call.entry.isNested) return 0;
+    if (call.entry.isInserted || call.entry.within) return 0;
     let longestMs = 0;
     for (const other of this.missing.values()) {
       const isLate = other.lagMs !== undefined;

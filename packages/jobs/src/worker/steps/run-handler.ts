@@ -13,7 +13,7 @@ import { NEVER } from "../../store/job-record.js";
 import type { CallKind } from "../../store/journal-entry.js";
 import { storableJson } from "../../store/prepare-job.js";
 import type { AttemptPort, Write } from "./attempt-port.js";
-import { type Call, type Ended, INSIDE_STEP } from "./call.js";
+import type { Call, Ended } from "./call.js";
 import { reachChildren } from "./children.js";
 import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.js";
 import { reachStep, type StepArguments } from "./run-step.js";
@@ -87,7 +87,8 @@ class Invocation<Data> implements RunSetup {
 
   addWrite(write: Write): void {
     // A stored step is skipped, and so is any such call inside it.
-    if (this.#run?.working && this.task.enclosingFrame(true) === INSIDE_STEP) {
+    const working = this.#run?.working;
+    if (working?.count && working.stepOf(this.task.enclosingFrame(true))) {
       const why = "its writes are lost if the step is stored and the handler runs again";
       this.port.warn(
         `job.onComplete was called during a step, and ${why}; use the step's onComplete option`,

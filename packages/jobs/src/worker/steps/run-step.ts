@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { LazySignal, newFrame } from "@d-engine/coordination/internal";
+import { LazySignal } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { checkStep } from "../../api/argument-checks.js";
 import type { StepContext, StepOptions } from "../../api/handler-types.js";
@@ -7,18 +7,16 @@ import { describeError, isPermanent, isRetryLater, StepFailedError } from "../..
 import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.js";
 import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
-import { type Call, type Ended, INSIDE_STEP, refused, refusing } from "./call.js";
+import { type Call, type Ended, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { replayError, storeError } from "./stored-error.js";
-import { outlastOlderWorkers } from "./wait-calls.js";
+import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
 /** The arguments of `step`. */
 export interface StepArguments {
   readonly work: (context: StepContext) => unknown;
   readonly options: StepOptions<unknown> | undefined;
 }
-
-const insideStep = newFrame(INSIDE_STEP);
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Promise<void> | void {
@@ -42,6 +40,8 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
   const attempts = step.options?.attempts ?? run.port.settings.stepDefaults?.attempts ?? undefined;
   if (attempts !== undefined && run.port.notices.hasOlderWorkers)
     await outlastOlderWorkers(run, call);
+  if (attempts !== undefined && run.journal.loaded.children.size > 0)
+    call.update({ mayUndo: true });
   for (;;) {
     const { until } = call.entry;
     if (until !== undefined)
@@ -61,7 +61,7 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
         return run.fail(error);
       run.withdraw(call);
       // The cancellation has aborted its signal, and will take the place of this error.
-      if (run.isCanceling && !call.entry.isNested) continue;
+      if (run.isCanceling && !call.entry.within) continue;
       if (attempts === undefined) return failAtOnce(run, call, error);
       if (!(await planRetry(run, call, { ...step.options, attempts }, error)))
         return run.record(call, { threw: "failure" }, finalFailure(call));
@@ -77,10 +77,9 @@ async function perform(run: HandlerRun, call: Call, step: StepArguments): Promis
   const context = hasDefaultArgument(step) ? undefined! : contextOf(run, call, step, own);
   let timer: { cancel(): void } | undefined;
   call.interrupt = (reason) => own.abort(() => reason);
-  run.working += 1;
   run.isStale = true;
   try {
-    const working = insideStep(step.work, context);
+    const working = run.working.run(call, step.work, context);
     if (!timeoutMs) return await working;
     return await new Promise((resolve, reject) => {
       working.then(resolve, reject);
@@ -94,7 +93,6 @@ async function perform(run: HandlerRun, call: Call, step: StepArguments): Promis
   } finally {
     timer?.cancel();
     call.interrupt = undefined;
-    run.working -= 1;
   }
 }
 
@@ -155,7 +153,7 @@ async function save(run: HandlerRun, call: Call, step: StepArguments, returned: 
   }
   run.journal.setSaved(call);
   // The outer step may be tried again in this run.
-  if (call.entry.isNested)
+  if (call.entry.within)
     run.journal.loaded.steps.set(call.key, { result: resultOf(), revision: 0, bytes });
   run.settle(call, { value: resultOf() });
 }
@@ -163,7 +161,7 @@ async function save(run: HandlerRun, call: Call, step: StepArguments, returned: 
 /** Gives the handler the original error of a step without `attempts`. */
 function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
   // The outer step stores its own outcome.
-  if (call.entry.isNested) throw thrown;
+  if (call.entry.within) throw thrown;
   const error = storeError(thrown);
   try {
     run.journal.spend(
@@ -197,6 +195,12 @@ async function planRetry(
     const backoff = options.backoff ?? port.settings.stepDefaults?.backoff ?? port.terms.backoff;
     const delayMs = retryDelayMs(backoff, failures, port.attempt.id + call.name);
     call.update({ until: run.now() + Math.ceil(delayMs) });
+  }
+  if (call.enclosure !== undefined && call.entry.until! - run.now() > ENCLOSED_MS_MAX) {
+    port.warn(
+      `step ${JSON.stringify(call.name)} keeps its slot while it backs off, because a lock, a transaction or ` +
+        "another step waits for it; take the lock inside the step's function instead",
+    );
   }
   run.journal.set(call.key, call.entry);
   return true;
@@ -232,7 +236,7 @@ async function replayFailure(run: HandlerRun, call: Call, step: StepArguments): 
     return run.settle(call, { error });
   }
   run.port.warn(
-    `step ${JSON.stringify(name)} has run again and succeeded, because its replayed error left the handler; ` +
+    `step ${JSON.stringify(name)} has run again and succeeded, because the handler did not recognize its replayed error; ` +
       "test error.name instead of its class, and give the step the option attempts",
   );
   run.withdraw(call);

@@ -1,10 +1,11 @@
 import type { Timer } from "@d-engine/core";
-import { JobCanceledError } from "../../api/job-errors.js";
 import { parseEntryKey } from "../../store/journal-entry.js";
 import type { Call } from "./call.js";
+import { cancelOpenCalls, precedesCancellation } from "./cancellation.js";
 import type { HandlerRun } from "./handler-run.js";
 import { type EndedWait, isBlocking } from "./open-waits.js";
 import { skippedCall } from "./replay-check.js";
+import { asksForOriginal } from "./review-end.js";
 
 /** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
 const lastResortMs = 1_000;
@@ -22,6 +23,8 @@ export class Scheduler {
   readonly #run: HandlerRun;
   /** Ends the wait for missing calls. */
   #patience: Timer | undefined;
+  /** Whether a cancellation is being delivered, which no other move may interrupt. */
+  #isCanceling = false;
 
   constructor(run: HandlerRun) {
     this.#run = run;
@@ -30,7 +33,7 @@ export class Scheduler {
   /** Whether a call must not start its work before the next move. */
   mustGate(call: Call): boolean {
     const { state, order, port, gated, isCanceling } = this.#run;
-    if (call.entry.isNested) return false;
+    if (call.entry.within) return false;
     if (state !== "running") return state === "abandoned" || isCanceling;
     // Calls start in the order in which they were made.
     return isCanceling || gated.size > 0 || order.missing.size > 0 || port.notices.isClosing;
@@ -39,12 +42,13 @@ export class Scheduler {
   advance(): void {
     const run = this.#run;
     const { order, waits, journal } = run;
-    if (run.state === "abandoned") return;
+    if (run.state === "abandoned" || this.#isCanceling) return;
     if (run.state === "running" && waits?.receivers.traceNew(run.progress))
       return run.advanceSoon();
     const next = run.state === "ended" ? order.queue[0] : order.next();
     if (next?.outcome !== undefined) return this.#deliver(next);
     if (run.state === "ended") return;
+    if (order.missing.size > 0 && this.#hasLeftPath && asksForOriginal(run)) return run.restart();
     const lacksCalls = this.#awaitMissing();
     if (run.gated.size > 0) this.#openGates();
     waits?.update(run.busy.size === 0);
@@ -59,6 +63,13 @@ export class Scheduler {
     const run = this.#run;
     this.#stopWaiting();
     for (const call of run.gated.keys()) if (!this.mustGate(call)) this.#open(call);
+  }
+
+  /** Whether the handler has answered the last outcome with a new call. */
+  get #hasLeftPath(): boolean {
+    const { open, order } = this.#run;
+    const isNew = ({ isKnown, entry }: Call) => !isKnown && entry.after === order.last;
+    return [...open].some((call) => isNew(call) && order.patienceFor(call) === 0);
   }
 
   get #canLeave(): boolean {
@@ -113,6 +124,7 @@ export class Scheduler {
     this.#patience = undefined;
     if (key === undefined) return run.advanceSoon();
     if (run.check !== undefined) return run.fail(skippedCall(key));
+    if (run.gated.size > 0 && asksForOriginal(run)) return run.restart();
     run.port.warn(
       `it continues without step ${JSON.stringify(parseEntryKey(key).name)}, which an earlier run reached; ` +
         "unless a deploy has changed the handler, move its reads and other slow work into steps",
@@ -139,8 +151,7 @@ export class Scheduler {
     const run = this.#run;
     const { order, waits } = run;
     const first = waits!.first((call) => order.patienceFor(call) === 0);
-    if (first === undefined || (run.isCanceling && !this.#precedesCancellation(first)))
-      return false;
+    if (first === undefined || (run.isCanceling && !precedesCancellation(run, first))) return false;
     if (first.end.message !== undefined) {
       // An outcome ahead of the message may decide the race that its `receive` is in.
       if (order.queue.some((call) => order.patienceFor(call) === 0)) return false;
@@ -157,14 +168,6 @@ export class Scheduler {
     this.#run.waits!.delete(wait.call, end);
     wait.onEnd(end);
     this.#run.advanceSoon();
-  }
-
-  #precedesCancellation({ wait: { call }, end }: EndedWait): boolean {
-    const { steps, cancellation } = this.#run.journal.loaded;
-    if (call.entry.isNested) return true;
-    if (!call.isKnown && steps.get(call.key)?.since === undefined) return false;
-    if (end.revision === undefined) return end.at <= cancellation!.at!;
-    return end.revision < cancellation!.revision;
   }
 
   /** Returns whether the journal's unsaved entries are taken care of. */
@@ -204,19 +207,14 @@ export class Scheduler {
     return true;
   }
 
-  /** No step is running, so the handler knows all that it has to undo. */
   #cancelOpenCalls(): void {
     const run = this.#run;
-    run.journal.hasCanceled = true;
-    run.gated.clear();
-    for (const call of [...run.open]) {
-      run.waits?.delete(call);
-      run.record(
-        call,
-        { threw: "cancellation" },
-        { error: new JobCanceledError(run.port.attempt.id) },
-      );
-    }
+    this.#isCanceling = true;
+    const resume = (): void => {
+      this.#isCanceling = false;
+      run.advanceSoon();
+    };
+    cancelOpenCalls(run).then(resume, (error: unknown) => run.fail(error));
   }
 
   #flush(): void {

@@ -49,7 +49,9 @@ function stored(thrown: unknown, budget: Budget, depth: number): StoredError {
   const fields = plainPart(values, budget, 0) as object;
   const inner = depth < depthMax ? property(thrown, "cause") : undefined;
   const cause = inner === undefined ? undefined : stored(inner, budget, depth + 1);
-  return { name, message, stack: depth === 0 ? stack : undefined, fields, cause };
+  const hasInstances = Object.values(values).some((one) => Object(one) === one && !isPlain(one));
+  const isLossy = thrown.constructor.name !== "Error" || hasInstances || undefined;
+  return { isLossy, name, message, stack: depth === 0 ? stack : undefined, fields, cause };
 }
 
 /** Leaves out functions, instances of classes, and whatever exceeds the budget. */

@@ -1,10 +1,10 @@
 import { NEVER } from "../../store/job-record.js";
-import { type Call, INSIDE_STEP, refused, refusing } from "./call.js";
+import { type Call, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { type Moment, momentOf } from "./open-waits.js";
 
 /** A wait under a lock or inside a step keeps the job in its slot, so it may last only this long. */
-const enclosedMsMax = 5_000;
+export const ENCLOSED_MS_MAX = 5_000;
 const olderWorkersPollMs = 5_000;
 
 /**
@@ -41,17 +41,16 @@ export async function reachWait(
 }
 
 /** Refuses a long wait at a point where the job cannot pause (rule: no-pause-while-holding). */
-export function refuseIfEnclosed({ enclosure, name }: Call, forMs: number): void {
-  if (enclosure === undefined || forMs <= enclosedMsMax) return;
-  const [where, advice] =
-    enclosure === INSIDE_STEP
-      ? ["inside a step", "move the wait out of the step's function"]
-      : [
-          `while it holds ${enclosure}`,
-          "wait before or after that, and use a group to run jobs one at a time",
-        ];
+export function refuseIfEnclosed({ enclosure, name, entry }: Call, forMs: number): void {
+  if (enclosure === undefined || forMs <= ENCLOSED_MS_MAX) return;
+  const [where, advice] = entry.within
+    ? ["inside a step", "move the wait out of the step's function"]
+    : [
+        `while it holds ${enclosure}`,
+        "wait before or after that, and use a group to run jobs one at a time",
+      ];
   throw refused(
-    `the wait ${JSON.stringify(name)} may last longer than ${enclosedMsMax} ms, but a job cannot pause ${where}; ${advice}`,
+    `the wait ${JSON.stringify(name)} may last longer than ${ENCLOSED_MS_MAX} ms, but a job cannot pause ${where}; ${advice}`,
   );
 }
 

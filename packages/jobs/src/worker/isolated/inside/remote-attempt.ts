@@ -83,6 +83,7 @@ export class RemoteAttempt implements AttemptPort {
       check: (request) => call("check", request),
       addChildren: (children) => call("addChildren", children),
       readChildren: (step) => call("readChildren", step),
+      cancelChildren: (step) => call("cancelChildren", step),
       pauseQueue: (until) => call("pauseQueue", until),
     };
   }

@@ -1,0 +1,58 @@
+import { JobCanceledError } from "../../api/job-errors.js";
+import type { Call } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import type { EndedWait } from "./open-waits.js";
+
+/** Whether a wait ended before the job was canceled, so that the handler gets its outcome first. */
+export function precedesCancellation(run: HandlerRun, { wait: { call }, end }: EndedWait): boolean {
+  const { steps, cancellation } = run.journal.loaded;
+  if (call.entry.within) return true;
+  if (!call.isKnown && steps.get(call.key)?.since === undefined) return false;
+  if (end.revision === undefined) return end.at <= cancellation!.at!;
+  return end.revision < cancellation!.revision;
+}
+
+/**
+ * Whether a step must end before a cancellation is delivered. The step after a failure is likely to be
+ * undoing work already. One that a deploy has inserted may be outside the block that would undo it.
+ */
+export function delaysCancellation({ kind, entry, followsFinalFailure }: Call): boolean {
+  return kind === "step" && (followsFinalFailure || entry.isInserted === true);
+}
+
+/** Makes the open calls throw. No step is running, so the handler knows all that it has to undo. */
+export async function cancelOpenCalls(run: HandlerRun): Promise<void> {
+  const { port, task, waits } = run;
+  const calls = [...run.open];
+  const traces = calls.map(
+    ({ promise }) => new Promise((resolve) => promise.trace(() => resolve(task.awaitsCaller))),
+  );
+  const areNeeded = await Promise.all(traces);
+  for (const { kind, name } of calls)
+    if (kind === "children") await port.steps.cancelChildren(name);
+  if (run.state !== "running") return;
+  // The error would be an unhandled rejection in a function that the handler has yet to await.
+  const isSpared = (call: Call, at: number) =>
+    !areNeeded[at] &&
+    call.kind !== "step" &&
+    call.kind !== "children" &&
+    call.promise.resumesFunction;
+  const spared = areNeeded.includes(true) ? calls.filter(isSpared) : [];
+  run.journal.hasCanceled = true;
+  for (const call of [...run.open]) {
+    if (spared.includes(call) || run.busy.has(call) || call.outcome !== undefined) continue;
+    waits?.delete(call);
+    run.gated.delete(call);
+    run.record(call, { threw: "cancellation" }, { error: new JobCanceledError(port.attempt.id) });
+  }
+}
+
+/** Whether the cancellation has stopped a step after a failure, and the handler has done nothing since. */
+export function mayHaveStoppedUndoing({ journal, hasFinalFailure }: HandlerRun): boolean {
+  const entries = [...journal.loaded.entries];
+  const stopped = entries.find(
+    ([key, { threw }]) => threw === "cancellation" && key.startsWith("step/"),
+  );
+  if (!hasFinalFailure || stopped === undefined) return false;
+  return entries.every(([, { after = 0 }]) => after < stopped[1].order!);
+}

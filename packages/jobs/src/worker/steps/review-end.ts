@@ -1,0 +1,119 @@
+import { causesOf, describeError, isCancellation, PermanentFailure } from "../../api/job-errors.js";
+import { failureKey, reopened, STEPS_MAX } from "../../store/journal-entry.js";
+import type { Call, Ended } from "./call.js";
+import { mayHaveStoppedUndoing } from "./cancellation.js";
+import type { HandlerRun, RunMemory } from "./handler-run.js";
+
+/**
+ * Decides what the end of a handler means: an outcome of the attempt, or a restart. `isPrompt` says that
+ * the handler did no other asynchronous work after its last outcome.
+ */
+export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): Ended | RunMemory {
+  const hasThrown = "error" in outcome;
+  if (hasThrown && causesOf(outcome.error, STEPS_MAX).some(isCancellation))
+    return { error: endOfCancellation(run, outcome.error) };
+  // A missing field of a replayed error causes a TypeError.
+  const mayBeMisled = isPrompt && (!hasThrown || outcome.error instanceof TypeError);
+  const startsAgain =
+    (mayBeMisled && asksForOriginal(run)) ||
+    (hasThrown && clearEscapedFailures(run, outcome.error, isPrompt));
+  const error = hasThrown && !startsAgain ? undefined : run.check?.checkEnd(run.order.missing);
+  if (error !== undefined) return { error };
+  return startsAgain ? { ...run.memory, check: undefined } : outcome;
+}
+
+/** Another attempt would only replay the cancellation. */
+function endOfCancellation(run: HandlerRun, cause: unknown): unknown {
+  if (!isCancellation(cause)) return new PermanentFailure(describeError(cause).message, { cause });
+  if (!mayHaveStoppedUndoing(run)) return cause;
+  const what = "the job was canceled after a failure, and may not have finished undoing its work";
+  return new PermanentFailure(`${what}; retry the job to continue, or remove it`, { cause });
+}
+
+/**
+ * Called when a replay leaves its path. If that may be because the last outcome was the copy of an error,
+ * it notes that the next run needs the original, and returns true.
+ */
+export function asksForOriginal(run: HandlerRun): boolean {
+  const { lastDelivered: call, memory, order } = run;
+  if (order.missing.size === 0 || !call?.key.startsWith("failure/")) return false;
+  const isCopy = !call.isFresh && !memory.needsOriginal.has(call.key);
+  if (!isCopy || !("isLossy" in call.entry.error!) || hasOutcome(run, call.name)) return false;
+  if ([...order.missing.values()].every((one) => one.isConcurrent && one.lagMs !== undefined))
+    return false;
+  memory.needsOriginal.add(call.key);
+  return true;
+}
+
+function errorOf({ outcome }: Call): unknown {
+  return (outcome as { readonly error: unknown }).error;
+}
+
+/** Returns the steps without `attempts` whose errors the handler has thrown, wrapped or quoted. */
+function escapedIn({ failed, lastFailed }: HandlerRun, thrown: unknown, isPrompt: boolean): Call[] {
+  // Several steps may throw the same value. The last of them counts.
+  const sources = new Map(failed.map((call) => [errorOf(call), call]));
+  const causes = causesOf(thrown, 2 * STEPS_MAX, (error) => !sources.has(error));
+  const escaped = causes.flatMap((error) => sources.get(error) ?? []);
+  if (escaped.length > 0 || !isPrompt || !lastFailed || !failed.includes(lastFailed))
+    return escaped;
+  const quote = `: ${describeError(errorOf(lastFailed)).message}`;
+  return describeError(thrown).message.endsWith(quote) ? [lastFailed] : [];
+}
+
+/**
+ * Clears the failures that the handler has not dealt with, so that their steps run again in the next
+ * attempt. Returns true instead if the handler must start again first, to get an original error.
+ */
+function clearEscapedFailures(run: HandlerRun, thrown: unknown, isPrompt: boolean): boolean {
+  const { journal, memory, failed } = run;
+  const escaped = escapedIn(run, thrown, isPrompt);
+  const replayed = escaped.filter(
+    (call) => !memory.originals.has(call.key) || memory.originals.get(call.key) !== errorOf(call),
+  );
+  if (replayed.length > 0) {
+    for (const key of memory.originals.keys()) memory.needsOriginal.add(key);
+    for (const { key, name } of replayed) {
+      if (hasOutcome(run, name) && !memory.originals.has(key)) journal.clearFailures(name, "first");
+      else memory.needsOriginal.add(key);
+    }
+    return true;
+  }
+  const entries = [...journal.loaded.entries].filter(([, { within }]) => !within);
+  const lastCall = Math.max(0, ...entries.map(([, { after }]) => after ?? 0));
+  for (const { name, entry } of escaped) {
+    const isOtherStep = (key: string) => key.startsWith("step/") && key !== `step/${name}`;
+    if (entries.some(([key, { after = 0 }]) => after >= entry.order! && isOtherStep(key))) {
+      run.port.warn(
+        `step ${JSON.stringify(name)} will run again, although other steps have run since it failed; ` +
+          "to undo work only after its last failure, give it the option attempts",
+      );
+    }
+  }
+  // The handler may have thrown an error of its own for a failure that no call has followed.
+  const unanswered = failed.filter(({ entry }) => entry.order! > lastCall);
+  const kept = failed.find((call) => !unanswered.includes(call) && !hasOutcome(run, call.name));
+  // A run that has only replayed will end in the same way each time.
+  if (kept !== undefined && escaped.length === 0 && isPrompt && !run.lastDelivered?.isFresh) {
+    run.port.warn(
+      `step ${JSON.stringify(kept.name)} does not run again, because the handler caught its error and continued; ` +
+        "to retry it, give it the option attempts, or throw its error, alone, as a cause or in an AggregateError",
+    );
+  }
+  for (const name of new Set([...escaped, ...unanswered].map((call) => call.name)))
+    clear(run, name);
+  return false;
+}
+
+function hasOutcome({ journal }: HandlerRun, name: string): boolean {
+  return journal.loaded.entries.get(`step/${name}`)?.order !== undefined;
+}
+
+function clear(run: HandlerRun, name: string): void {
+  const { journal } = run;
+  const first = journal.loaded.entries.get(failureKey(name, 0));
+  journal.clearFailures(name, "first");
+  // The open entry shows that the handler has dealt with earlier failures, and `retry` can name it.
+  if (first !== undefined && journal.loaded.entries.size > 0 && !hasOutcome(run, name))
+    journal.set(`step/${name}`, { ...reopened(first), clearedOrder: first.order });
+}
