@@ -9,7 +9,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const packages = join(join(dirname(fileURLToPath(import.meta.url)), "..", ".."), "packages");
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
+const packages = join(root, "packages");
 
 /** Rebundles every package that has a module newer than its bundle. */
 export async function bundlePackages() {
@@ -22,6 +23,7 @@ export async function bundlePackages() {
   for (const folder of stale) {
     rmSync(join(folder, "lib"), { recursive: true, force: true });
     await build({
+      cwd: root,
       input: Object.fromEntries(
         entriesOf(folder).map(({ module, bundle }) => [
           relative(join(folder, "lib"), bundle).replace(/\.js$/, ""),

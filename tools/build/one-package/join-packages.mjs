@@ -53,6 +53,7 @@ async function joinModules(isForeign) {
   const { decodedDescriptors } = await import("./decoded-descriptors.mjs");
   const { withoutProtoLoader } = await import("./shrink.mjs");
   const { output } = await build({
+    cwd: root,
     input: {
       ...entriesOf(main, "d-engine-modules"),
       cli: join(main, "dist/cli/main.js"),
@@ -78,6 +79,7 @@ async function joinModules(isForeign) {
     writeFileSync(join(lib, path), text);
   }
   const grpc = await build({
+    cwd: root,
     input: createRequire(join(packages, "client", "package.json")).resolve(grpcJs),
     external: isForeign,
     platform: "node",
