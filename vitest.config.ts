@@ -82,7 +82,11 @@ const oneByOne = {
   ],
 };
 
-const setupFiles = ["tools/checks/equal-bytes.ts", "tools/checks/seed-properties.ts"];
+const setupFiles = [
+  "tools/checks/isolate-tests.ts",
+  "tools/checks/equal-bytes.ts",
+  "tools/checks/seed-properties.ts",
+];
 const nodeEnvironment = "tools/harness/src/test-environment.ts";
 /** Groups that mostly wait run more files at once. Setting up Wine can stall the disk for seconds. */
 const workers: Record<string, number> = {

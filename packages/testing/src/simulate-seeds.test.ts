@@ -1,8 +1,9 @@
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { simulate } from "./simulate.js";
 import { forEachSeed, simulateSeeds } from "./simulate-seeds.js";
 import { SimulationError } from "./simulation-error.js";
 
+beforeEach(() => void vi.stubEnv("D_ENGINE_SEED", undefined));
 afterEach(() => vi.unstubAllEnvs());
 
 const calm = (seed: number) => simulate({ seed, nodes: 1 }, (cluster) => cluster.advance(100));
