@@ -26,9 +26,10 @@ function start(body: string, from = lib) {
     const { schedule, withLock } = require(${JSON.stringify(join(from, "coordination.cjs"))});
     setInterval(() => undefined, 60_000);
     (async () => {${body}})();`;
-  // Optimized code would make the heap sizes vary. With `--eval`, Node.js would load
-  // `node:crypto` for any script that mentions it.
-  const args = ["--expose-gc", "--no-opt", "--eval", "eval(process.argv[1])", code];
+  // Machine code would make the heap sizes vary, so all three of V8's compilers are off.
+  const interpreted = ["--no-opt", "--no-maglev", "--no-sparkplug"];
+  // With `--eval`, Node.js would load `node:crypto` for any script that mentions it.
+  const args = ["--expose-gc", ...interpreted, "--eval", "eval(process.argv[1])", code];
   const child = spawn(process.execPath, args, {
     cwd: folder,
     stdio: ["ignore", "pipe", "inherit"],
@@ -44,6 +45,16 @@ function start(body: string, from = lib) {
 }
 
 const megabyte = 1_000_000;
+
+/**
+ * Scales a limit from Node.js 20 to this version, so that all versions have about the same margin.
+ * The same host takes 6.7 MB of heap on Node.js 20, 7.7 MB on 22, 7.8 MB on 24 and 8.3 MB on 26.
+ */
+function heapBytesMax(megabytes: number): number {
+  const major = Number.parseInt(process.versions.node, 10);
+  if (major <= 20) return megabytes * megabyte;
+  return megabytes * megabyte * (major <= 24 ? 1.15 : 1.25);
+}
 
 describe("the all-in-one package", () => {
   it("loads only what a process uses, and needs no files for a takeover", async ({ skip }) => {
@@ -64,9 +75,9 @@ describe("the all-in-one package", () => {
     const [, visiting] = [await guest.next(), await guest.next()];
     // Only a node needs checksums and heap statistics.
     expect([imported.loaded, hosting.loaded, visiting.loaded]).toEqual([[], ["zlib", "v8"], []]);
-    expect(imported.bytes).toBeLessThan(2 * megabyte);
-    expect(visiting.bytes).toBeLessThan(6 * megabyte);
-    expect(hosting.bytes).toBeLessThan(8 * megabyte);
+    expect(imported.bytes).toBeLessThan(heapBytesMax(1.9));
+    expect(visiting.bytes).toBeLessThan(heapBytesMax(5.6));
+    expect(hosting.bytes).toBeLessThan(heapBytesMax(7.7));
     rmSync(copy, { recursive: true });
     await host.kill();
     // The keys of both processes, and that of the lock.
@@ -95,7 +106,7 @@ describe("the all-in-one package", () => {
     expect(bytes).toBeLessThan(megabytesMax * megabyte);
   });
 
-  it("keeps an idle schedule and its record in less than 5 KB", async () => {
+  it("keeps an idle schedule and its record in less than 4.8 KB", async () => {
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();
       const add = async (from, to) => {
@@ -111,7 +122,7 @@ describe("the all-in-one package", () => {
       };
       const before = await add(0, 100);
       say(((await add(100, 600)) - before) / 500);`);
-    expect(await next()).toBeLessThan(5_000);
+    expect(await next()).toBeLessThan(4_800);
   });
 
   it("serves the console from its own entry", async () => {
