@@ -28,6 +28,7 @@ import { GoodClient } from "./good-client.js";
 const clusterSecret = "what all members know";
 const times = { electionTimeoutMs: 400, heartbeatIntervalMs: 50, leaseDurationMs: 200 };
 const random = new Prng(781);
+const unusedAddress = `127.0.0.1:${await freePort()}`;
 
 let engines: EmbeddedEngine[];
 let good: GoodClient;
@@ -148,7 +149,7 @@ describe.each([
     async ({ path, method }) => {
       const { input } = method;
       const samples = Array.from({ length: 12 }, () =>
-        toBinary(input, randomMessage(input, random)),
+        toBinary(input, randomMessage(input, random, unusedAddress)),
       );
       const inputs = [
         ...samples,
