@@ -194,6 +194,23 @@ describe("a step without attempts", () => {
     expect(calls).toEqual(["card", "wallet", "card"]);
   });
 
+  it("keeps its failure if a deploy adds a step after it", async () => {
+    const { jobs, until } = await testQueue();
+    const { calls, step } = services({ card: 1 });
+    const names = ["wallet"];
+    jobs.work(async (job) => {
+      await step(job, "card").catch((error) => error);
+      for (const name of names) await step(job, name);
+      await job.waitFor("go");
+    });
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    names.unshift("log");
+    await jobs.send(id, "go");
+    await jobs.result(id);
+    expect(calls).toEqual(["card", "wallet", "log"]);
+  });
+
   it("fails the job after too many caught failures", async () => {
     const { jobs, onError } = await testQueue();
     const handler = async (job: Job<unknown>) => {

@@ -20,6 +20,8 @@ export class Call {
   isFresh = false;
   /** Whether the outcome before it was the failure of children, or of a step with `attempts`. */
   followsFinalFailure = false;
+  /** Whether the handler has looked for something that the replayed error lacks. */
+  isMisread = false;
   /** The lock, transaction or step that waits for the call. The job cannot pause meanwhile. */
   enclosure: string | undefined;
   /** Set once the handler may get it. */

@@ -15,7 +15,7 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
   // A missing field of a replayed error causes a TypeError.
   const mayBeMisled = isPrompt && (!hasThrown || outcome.error instanceof TypeError);
   const startsAgain =
-    (mayBeMisled && asksForOriginal(run)) ||
+    (mayBeMisled && asksForOriginal(run, hasThrown)) ||
     (hasThrown && clearEscapedFailures(run, outcome.error, isPrompt));
   const error = hasThrown && !startsAgain ? undefined : run.check?.checkEnd(run.order.missing);
   if (error !== undefined) return { error };
@@ -34,9 +34,11 @@ function endOfCancellation(run: HandlerRun, cause: unknown): unknown {
  * Called when a replay leaves its path. If that may be because the last outcome was the copy of an error,
  * it notes that the next run needs the original, and returns true.
  */
-export function asksForOriginal(run: HandlerRun): boolean {
+export function asksForOriginal(run: HandlerRun, hasThrown = false): boolean {
   const { lastDelivered: call, memory, order } = run;
   if (order.missing.size === 0 || !call?.key.startsWith("failure/")) return false;
+  // Otherwise a deploy has changed the path, and the step must not run again.
+  if (!call.isMisread && !hasThrown) return false;
   const isCopy = !call.isFresh && !memory.needsOriginal.has(call.key);
   if (!isCopy || !("isLossy" in call.entry.error!) || hasOutcome(run, call.name)) return false;
   if ([...order.missing.values()].every((one) => one.isConcurrent && one.lagMs !== undefined))

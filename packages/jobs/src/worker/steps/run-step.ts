@@ -9,7 +9,7 @@ import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
-import { replayError, storeError } from "./stored-error.js";
+import { replayError, replayWatchedError, storeError } from "./stored-error.js";
 import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
 /** The arguments of `step`. */
@@ -224,8 +224,12 @@ function finalFailure({ name, entry }: Call): Ended {
 async function replayFailure(run: HandlerRun, call: Call, step: StepArguments): Promise<void> {
   const { journal, memory } = run;
   const { key, name } = call;
-  if (!memory.needsOriginal.has(key))
-    return run.replay(call, { error: replayError(call.entry.error!) });
+  if (!memory.needsOriginal.has(key)) {
+    const onMiss = () => {
+      call.isMisread = true;
+    };
+    return run.replay(call, { error: replayWatchedError(call.entry.error!, onMiss) });
+  }
   if (memory.originals.has(key)) return run.replay(call, { error: memory.originals.get(key) });
   run.replay(call, undefined);
   let returned: unknown;

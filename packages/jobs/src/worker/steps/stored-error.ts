@@ -30,6 +30,23 @@ export function replayError(error: StoredError): unknown {
   return Object.defineProperties(replayed, Object.getOwnPropertyDescriptors(copyOf(fields ?? {})));
 }
 
+/** Like `replayError`. It calls `onMiss` if the handler tests for a class or a field that the copy has lost. */
+export function replayWatchedError(error: StoredError, onMiss: () => void): unknown {
+  if (!("isLossy" in error)) return replayError(error);
+  const prototype = new Proxy(Object.create(Error.prototype), {
+    getPrototypeOf() {
+      onMiss();
+      return Error.prototype;
+    },
+    get(target, key, receiver) {
+      const isField = typeof key === "string" && key !== "then" && !(key in target);
+      if (isField || key === "constructor") onMiss();
+      return Reflect.get(target, key, receiver);
+    },
+  });
+  return Object.setPrototypeOf(replayError(error), prototype);
+}
+
 function copyOf<Value extends object>(value: Value): Value {
   return JSON.parse(JSON.stringify(value));
 }
