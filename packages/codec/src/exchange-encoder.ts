@@ -130,11 +130,13 @@ function bytesOf(value: string): string {
 function delimited(tag: number, value: string): string {
   const { length } = value;
   if (length < 0x80) return String.fromCharCode(tag, length) + value;
+  if (length < 0x4000) return String.fromCharCode(tag, (length & 0x7f) | 0x80, length >> 7) + value;
   return String.fromCharCode(tag) + varint(length) + value;
 }
 
 function number(tag: number, value: number): string {
   if (value === 0) return "";
+  if (value === (value & 0x7f)) return String.fromCharCode(tag, value);
   checkUint64(value, "Exchange");
   return String.fromCharCode(tag) + varint(value);
 }
