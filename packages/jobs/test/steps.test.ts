@@ -125,6 +125,31 @@ describe("step", () => {
     expect([await client.get("k"), await keys()]).toEqual([undefined, []]);
   });
 
+  it("shares a write with the steps of other jobs, but not their outcome", async () => {
+    const { jobs, client } = await testQueue();
+    const [ready, go] = [gate(), gate()];
+    let waiting = 0;
+    const handler = async (job: Job<unknown>) => {
+      await job.step("first", () => 0);
+      await job.step("shared", () => {
+        if (++waiting === 20) ready.open();
+        return go.opened;
+      });
+    };
+    jobs.work(handler, { concurrency: 20 });
+    const added = await jobs.addMany(numbers(20).map((data) => ({ data })));
+    await ready.opened;
+    // This rewrites the claim, so the job's part of the exchange fails.
+    await jobs.cancel(added[3]!.id, { graceful: true });
+    go.open();
+    for (const { id } of added) await jobs.result(id);
+    const { entries } = await client.range({ prefix: "_coordination/jobs/q/step/" });
+    const stored = entries.filter(({ key }) =>
+      Buffer.from(key).toString().endsWith("own/step/shared"),
+    );
+    expect([stored.length, new Set(stored.map((one) => one.modRevision)).size]).toEqual([20, 3]);
+  });
+
   it("is removed when its job is trimmed, or its id is used again", async () => {
     const { jobs, keys, engine } = await testQueue();
     await jobs.configure({ keep: { completed: { count: 0 } } });

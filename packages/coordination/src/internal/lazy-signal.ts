@@ -14,6 +14,10 @@ export class LazySignal {
     return this.#controller.signal;
   }
 
+  throwIfAborted(): void {
+    if (this.#reason !== undefined) this.signal.throwIfAborted();
+  }
+
   /** Only the first call counts. `reason` is called once, when the signal exists. */
   abort(reason: () => unknown): void {
     if (this.#reason !== undefined) return;

@@ -26,7 +26,10 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
   return calls
     .sort(
       (a, b) =>
-        a.time - b.time || (a.step.after ?? 0) - (b.step.after ?? 0) || a.revision - b.revision,
+        a.time - b.time ||
+        (a.step.after ?? 0) - (b.step.after ?? 0) ||
+        a.revision - b.revision ||
+        (a.step.order ?? 0) - (b.step.order ?? 0),
     )
     .map(({ key, step, since }) => {
       const { kind: stored, name } = parseEntryKey(key);

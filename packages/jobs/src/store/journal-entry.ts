@@ -92,10 +92,16 @@ export interface JournalEntry {
 /** Sets or deletes the entry `KIND/NAME`. The value is JSON. */
 export type EntryWrite = readonly [key: string, value: string | undefined];
 
-/** Returns a `StoredStep` as JSON. `result` is JSON already. */
+/** Returns a `StoredStep` as JSON. `fields` must have `at`, and `result` is JSON already. */
 export function finishedStep(fields: JournalEntry, result: string | undefined): string {
-  const json = JSON.stringify(fields);
-  return result === undefined ? json : `${json.slice(0, -1)},"result":${result}}`;
+  // For the usual few numbers, this is several times as fast as `JSON.stringify`.
+  let json = "";
+  for (const name in fields) {
+    const value = fields[name as keyof JournalEntry];
+    if (value === undefined) continue;
+    json += `${json === "" ? "{" : ","}"${name}":${typeof value === "number" ? value : JSON.stringify(value)}`;
+  }
+  return result === undefined ? `${json}}` : `${json},"result":${result}}`;
 }
 
 /** The key of the failure of a step without `attempts`. `use` counts the earlier uses of its name. */

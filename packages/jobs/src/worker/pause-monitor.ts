@@ -24,6 +24,8 @@ export interface PausedRun {
 const wakeBatch = 10;
 /** Pauses that become certain within this time are confirmed by one write. */
 const confirmEveryMs = 500;
+/** Rechecks rarely find anything to do, so a worker that has just started claims its first jobs before. */
+const recheckDelayMs = 100;
 
 /**
  * Wakes the jobs that were paused while their handlers were busy with other work (rule: early-pause).
@@ -65,7 +67,7 @@ export class PauseMonitor {
 
   /** Called when a worker may have left. */
   catchUp(delayMs: number): void {
-    this.#chores.recheck.request(delayMs);
+    this.#chores.recheck.request(recheckDelayMs + delayMs);
   }
 
   /** Called when a thread or process has ended that held abandoned handlers of this worker. */

@@ -30,6 +30,7 @@ import { type Crash, Maintenance } from "./maintenance.js";
 import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
 import type { Notices } from "./steps/attempt-port.js";
+import { SharedWrites } from "./steps/shared-writes.js";
 import { WorkerReports } from "./worker-reports.js";
 
 interface WorkerSetup<Data> {
@@ -156,7 +157,7 @@ export class QueueWorker<Data> implements Worker {
     const { stepDefaults, checkReplay } = this.#setup.options;
     return {
       store: this.#store,
-      support: this.#claimer.support,
+      sharedWrites: new SharedWrites(this.#store, this.#claimer.support),
       reports: this.#reports,
       settings: { stepDefaults, checkReplay },
       check: this.#setup.check,

@@ -11,7 +11,6 @@ import {
   PermanentFailure,
 } from "../api/job-errors.js";
 import type { JobContexts } from "../api/trace-context.js";
-import type { ExchangeSupport } from "../core/exchanges.js";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -30,13 +29,14 @@ import { resultJson } from "./result-json.js";
 import type { AttemptPort, Notices, RunTerms, StepSettings, Write } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import { overError, pausedError } from "./steps/call.js";
+import type { SharedWrites } from "./steps/shared-writes.js";
 import type { WorkerReports } from "./worker-reports.js";
 
 /** The parts of a worker that its attempts use. */
 export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
-  readonly support: ExchangeSupport;
+  readonly sharedWrites: SharedWrites;
   readonly settings: StepSettings;
   readonly check: Check<Data> | undefined;
   readonly contexts: JobContexts;
@@ -120,8 +120,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return this.#isCanceling ? { ...this.#host.notices, isCanceling: true } : this.#host.notices;
   }
 
-  get support(): ExchangeSupport {
-    return this.#host.support;
+  get sharedWrites(): SharedWrites {
+    return this.#host.sharedWrites;
   }
 
   get isOver(): boolean {
@@ -165,6 +165,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  throwIfAborted(): void {
+    this.#signal.throwIfAborted();
   }
 
   addWrite(write: Write): void {

@@ -28,6 +28,8 @@ export interface AttemptPort<Data = unknown> {
   onNotice: (() => void) | undefined;
   /** Calls `start` in a new async context, which has the job's trace and nothing from other jobs. */
   inContext<T>(start: () => T): T;
+  /** Cheaper than asking `signal`, which is made on first use. */
+  throwIfAborted(): void;
   /** @throws EngineError `LOCK_LOST` if the attempt is over */
   addWrite(write: Write): void;
   /** Takes a report of progress, as JSON. */

@@ -1,10 +1,10 @@
 import type { KeyRange, TxnCondition, TxnStep } from "@d-engine/client";
-import { exchange, isFull, txnParts } from "@d-engine/client/internal";
+import { isFull, txnParts } from "@d-engine/client/internal";
 import type { Transaction } from "@d-engine/coordination";
 import { retryBackoff } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
+import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
-import { type ExchangeSupport, unchanged } from "../../core/exchanges.js";
+import { unchanged } from "../../core/exchanges.js";
 import { addChildren, type NewChildren } from "../../store/add-children.js";
 import { batchesOf } from "../../store/job-adder.js";
 import {
@@ -34,12 +34,13 @@ import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
 import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
 import { overError } from "./call.js";
 import { readNews } from "./read-news.js";
+import type { SharedWrites } from "./shared-writes.js";
 
 /** An attempt, as its `AttemptStore` sees it. */
 export interface StoringAttempt {
   readonly claim: Claim;
   readonly isOver: boolean;
-  readonly support: ExchangeSupport;
+  readonly sharedWrites: SharedWrites;
   /** Called with the store's refusal when a write starts to wait for free space, and without when it ends. */
   onFull(error: unknown): void;
   /** Called with the job's active entry, or without one if the attempt no longer holds the job. */
@@ -78,10 +79,10 @@ export class AttemptStore implements StepStore {
     return this.#persist(() => readJournal(this.#store, this.#job));
   }
 
-  async save({ name, value }: DoneStep, write: Write | undefined): Promise<void> {
+  save({ name, value }: DoneStep, write: Write | undefined): Promise<void> {
     const key = this.#store.keys.step(this.#job.id, `step/${name}`);
     const isLean = write === undefined && value.length <= leanStepChars;
-    await this.#persist(
+    return this.#persist(
       async (progress) => {
         if (write === undefined && (await this.#putAtOnce([[key, value]]))) return;
         await this.#change(isLean, async (change, _, tx) => {
@@ -203,34 +204,12 @@ export class AttemptStore implements StepStore {
   }
 
   /** Costs half as much as a transaction, but fails once a signal or `cancel` has rewritten the claim. */
-  async #putByExchange(all: readonly KeyWrite[]): Promise<boolean> {
-    const { keys, session } = this.#store;
-    const { support, claim } = this.#attempt;
-    if (!support.isAvailable) return false;
-    const {
-      id,
-      claim: { token },
-    } = claim.job;
+  #putByExchange(all: readonly KeyWrite[]): Promise<boolean> {
+    const { keys } = this.#store;
+    const { job, membership } = this.#attempt.claim;
     const writes = all.map(([key, value]) => ({ key: keys.relative(key), value, ttlMs: 0 }));
-    const conditions = [unchanged(RELATIVE_KEYS.active(id), token)];
-    const changes = [{ conditions, writes, hasRevision: false }];
-    const command = {
-      kind: "exchange",
-      waitMs: 0,
-      prefix: keys.prefix,
-      conditions: [],
-      changes,
-      trims: [],
-      take: undefined,
-    } as const;
-    const options = { signal: claim.membership.lease.lostCheaply };
-    try {
-      const { detail } = await session.use((one) => exchange(one, command, options));
-      return detail.applied[0] === true;
-    } catch (error) {
-      if (support.refused(error)) return false;
-      throw error;
-    }
+    const conditions = [unchanged(RELATIVE_KEYS.active(job.id), job.claim.token)];
+    return this.#attempt.sharedWrites.apply(membership, { conditions, writes, hasRevision: false });
   }
 
   async #put(writes: readonly KeyWrite[]): Promise<boolean> {
@@ -297,7 +276,7 @@ export class AttemptStore implements StepStore {
   ): Promise<T> {
     const attempt = this.#attempt;
     const { lost } = attempt.claim.membership.lease;
-    const backoff = retryBackoff(this.#store.clock);
+    let backoff: Backoff | undefined;
     for (let failedWrites = 0; !attempt.isOver && !lost.aborted; ) {
       const progress = { isInWrites: false };
       try {
@@ -309,6 +288,7 @@ export class AttemptStore implements StepStore {
         const isPassing = isWorthRetrying(error, progress) || isEngineError(error, "COMPACTED");
         if (hasTriedEnough || !isPassing) throw refusalOf(error, what);
         if (isFull(error)) attempt.onFull(error);
+        backoff ??= retryBackoff(this.#store.clock);
         await sleep(this.#store.clock, backoff.nextMs(), { signal: lost }).catch(() => undefined);
         attempt.onFull(undefined);
       }

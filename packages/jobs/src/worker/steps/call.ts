@@ -1,3 +1,4 @@
+import type { LazySignal } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
@@ -28,8 +29,8 @@ export class Call {
   outcome: Ended | undefined;
   /** Grows whenever the handler awaits the promise. */
   awaits = 0;
-  /** Aborts the signal of a step's function. Set while that runs. */
-  interrupt: ((reason: unknown) => void) | undefined;
+  /** The signal of a step's latest attempt. */
+  signal: LazySignal | undefined;
 
   constructor(kind: CallKind, name: string, entry: JournalEntry, onAwaited: (call: Call) => void) {
     this.kind = kind;

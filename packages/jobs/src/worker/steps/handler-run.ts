@@ -147,7 +147,7 @@ export class HandlerRun {
     const mustWait = this.#scheduler.mustGate(call);
     if (mustWait || this.#followsFailure || !this.journal.isSaved || isLateRival(call))
       return this.#admitLater(call, mustWait);
-    this.port.signal.throwIfAborted();
+    this.port.throwIfAborted();
     return undefined;
   }
 
@@ -205,6 +205,16 @@ export class HandlerRun {
     this.#rest(call);
     if (call.entry.within) this.#resolve(call, outcome);
     else if (this.state === "abandoned") this.#unwind(call);
+  }
+
+  /** Like `settle`, for a result that has been stored. A lone step needs no move of the scheduler. */
+  settleSaved(call: Call, outcome: Ended): void {
+    const isAlone = this.open.size === 1 && this.order.missing.size === 0 && !call.entry.within;
+    if (!isAlone || this.#isReacting || this.state !== "running" || this.check !== undefined)
+      return this.settle(call, outcome);
+    call.outcome = outcome;
+    this.busy.delete(call);
+    this.deliver(call);
   }
 
   deliver(call: Call): void {
@@ -273,7 +283,7 @@ export class HandlerRun {
     try {
       await this.#load();
       refusing(() => checkStepName(call.kind, call.name));
-      this.port.signal.throwIfAborted();
+      this.port.throwIfAborted();
       this.journal.attach(call);
       if (call.isKnown) this.order.onMade(call);
       if (call.entry.threw !== "cancellation") await reach(call);
@@ -312,7 +322,7 @@ export class HandlerRun {
     if (this.#followsFailure && !call.isKnown) this.journal.set(call.key, call.entry);
     if (call.entry.after === this.order.last) this.#followsFailure = false;
     await this.journal.flush();
-    this.port.signal.throwIfAborted();
+    this.port.throwIfAborted();
     if (this.isCanceling && !call.entry.within) await this.#admitLater(call, true);
   }
 
@@ -359,7 +369,7 @@ export class HandlerRun {
         bytes: 0,
       };
     if (this.isCanceling)
-      for (const { interrupt } of this.busy) interrupt?.(new JobCanceledError(attempt.id));
+      for (const { signal } of this.busy) signal?.abort(() => new JobCanceledError(attempt.id));
     this.pauser.onActivity();
     this.advanceSoon();
   }
@@ -396,19 +406,19 @@ export class HandlerRun {
   /** Waits for the running steps and the journal. `decide` returns the outcome, or asks for a restart. */
   #conclude(decide: () => Ended | RunMemory): void {
     const conclusion = async (): Promise<Ended | RunMemory> => {
-      const { clock, signal } = this.port;
+      const { port } = this;
       if (this.busy.size > 0) {
         const idle = new Promise<void>((resolve) => {
           this.#onIdle = resolve;
         });
-        await settlesWithin(clock, idle, stragglersMs);
+        await settlesWithin(port.clock, idle, stragglersMs);
       }
       if (this.journal === undefined) await this.#load();
       const next = decide();
-      if (!this.journal.isSaved && !signal.aborted) await this.journal.flush();
+      if (!this.journal.isSaved && !port.signal.aborted) await this.journal.flush();
       if (!("originals" in next)) return next;
-      await this.port.resetData();
-      signal.throwIfAborted();
+      await port.resetData();
+      port.throwIfAborted();
       return next;
     };
     conclusion().then(

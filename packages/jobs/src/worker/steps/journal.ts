@@ -98,11 +98,13 @@ export class Journal {
     return ++this.#lastOrder;
   }
 
-  /** Counts a result or an error. `what` names it. */
-  spend(bytes: number, what: string): void {
+  /** Counts the result or the error of a step. */
+  spend(bytes: number, step: string): void {
     if (this.#bytes + bytes > bytesMax) {
       const advice = "store results elsewhere and return references";
-      throw refused(`with ${what}, the job's steps exceed ${bytesMax} bytes; ${advice}`);
+      throw refused(
+        `with step ${JSON.stringify(step)}, the job's steps exceed ${bytesMax} bytes; ${advice}`,
+      );
     }
     this.#bytes += bytes;
   }
@@ -145,7 +147,7 @@ export class Journal {
   /** Notes the entry of a step that was saved with its result. */
   setSaved({ key, entry }: Call): void {
     this.loaded.entries.set(key, entry);
-    this.#unsaved.delete(key);
+    if (this.#unsaved.size > 0) this.#unsaved.delete(key);
   }
 
   /** Resolves once all entries so far are stored. After a failure, every call rejects. */

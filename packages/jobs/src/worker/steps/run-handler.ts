@@ -27,9 +27,13 @@ export function runHandler<Data>(
   handler: JobHandler<Data, unknown>,
 ): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const finish = (end: Ended) => ("error" in end ? reject(end.error) : resolve(end.value));
-    new Invocation(port, handler, finish, undefined).start();
+    new Invocation(port, handler, { resolve, reject }, undefined).start();
   });
+}
+
+interface Settle {
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
 }
 
 /** One call of the handler. Most jobs have no steps, so its `HandlerRun` is made on first use. */
@@ -38,7 +42,7 @@ class Invocation<Data> implements RunSetup {
   readonly task = new Task();
   readonly memory: RunMemory | undefined;
   readonly startedMs: number;
-  readonly finish: (outcome: Ended) => void;
+  readonly #settle: Settle;
   isStarting = true;
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
@@ -47,12 +51,12 @@ class Invocation<Data> implements RunSetup {
   constructor(
     port: AttemptPort<Data>,
     handler: JobHandler<Data, unknown>,
-    finish: (outcome: Ended) => void,
+    settle: Settle,
     memory: RunMemory | undefined,
   ) {
     this.port = port;
     this.#handler = handler;
-    this.finish = finish;
+    this.#settle = settle;
     this.memory = memory;
     this.startedMs = port.clock.nowMs();
   }
@@ -60,18 +64,24 @@ class Invocation<Data> implements RunSetup {
   start(): void {
     const { port, task } = this;
     if (port.settings.checkReplay) this.#run = new HandlerRun(this);
-    port
-      .inContext(() => task.frame(this.#handler, jobOf(this)))
-      .then(
-        (value) => this.#end({ value }),
-        (error: unknown) => this.#end({ error }),
-      );
+    port.inContext(task.frame.bind(undefined, this.#handler as never, jobOf(this))).then(
+      (value) => {
+        if (this.#run === undefined) this.#settle.resolve(value);
+        else this.#run.end({ value });
+        task.end();
+      },
+      (error: unknown) => {
+        if (this.#run === undefined) this.#settle.reject(error);
+        else this.#run.end({ error });
+        task.end();
+      },
+    );
     this.isStarting = false;
   }
 
   restart(memory: RunMemory): void {
     this.#isReplaced = true;
-    new Invocation(this.port, this.#handler, this.finish, memory).start();
+    new Invocation(this.port, this.#handler, this.#settle, memory).start();
   }
 
   begin<Given>(
@@ -97,26 +107,33 @@ class Invocation<Data> implements RunSetup {
     this.port.addWrite((tx) => this.#isReplaced || write(tx));
   }
 
-  #end(outcome: Ended): void {
-    if (this.#run === undefined) this.finish(outcome);
-    else this.#run.end(outcome);
-    this.task.end();
+  finish(outcome: Ended): void {
+    if ("error" in outcome) this.#settle.reject(outcome.error);
+    else this.#settle.resolve(outcome.value);
   }
 }
+
+const portOf = Symbol("port");
+
+/** All jobs share this getter. One in an object literal would keep each run alive until a full collection. */
+const lazySignal = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [portOf]: AttemptPort }) {
+    return this[portOf].signal;
+  },
+};
 
 function jobOf<Data>(run: Invocation<Data>): Job<Data> {
   const { port } = run;
   const { id, data, group, attempt, attemptsMax } = port.attempt;
-  return {
+  const job: Omit<Job<Data>, "signal"> = {
     id,
     data,
     group,
     attempt,
     attemptsMax,
     token: port.token,
-    get signal() {
-      return port.signal;
-    },
     onComplete(write) {
       checkOnComplete({ write });
       run.addWrite(write);
@@ -154,6 +171,8 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
       return run.begin("children", name, reachChildren, { queue, jobs, returns, check });
     },
   };
+  Object.defineProperty(job, portOf, { value: port });
+  return Object.defineProperty(job, "signal", lazySignal) as Job<Data>;
 }
 
 function timeout(call: string, options: WaitForOptions | undefined): (now: number) => number {

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { LazySignal } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { checkStep } from "../../api/argument-checks.js";
@@ -9,6 +8,7 @@ import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
+import { LazyStepContext } from "./step-context.js";
 import { replayError, replayWatchedError, storeError } from "./stored-error.js";
 import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
@@ -17,6 +17,9 @@ export interface StepArguments {
   readonly work: (context: StepContext) => unknown;
   readonly options: StepOptions<unknown> | undefined;
 }
+
+/** Matches the source of a function whose first parameter has a default other than `{}`. */
+const firstHasDefault = /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/;
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Promise<void> | void {
@@ -70,72 +73,49 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
 }
 
 /** Calls the step's function once. */
-async function perform(run: HandlerRun, call: Call, step: StepArguments): Promise<unknown> {
+function perform(run: HandlerRun, call: Call, step: StepArguments): Promise<unknown> {
   const { port } = run;
   const timeoutMs = step.options?.timeoutMs ?? port.settings.stepDefaults?.timeoutMs;
   const own = new LazySignal();
   const context = hasDefaultArgument(step) ? undefined! : contextOf(run, call, step, own);
-  let timer: { cancel(): void } | undefined;
-  call.interrupt = (reason) => own.abort(() => reason);
+  call.signal = own;
   run.isStale = true;
-  try {
-    const working = run.working.run(call, step.work, context);
-    if (!timeoutMs) return await working;
-    return await new Promise((resolve, reject) => {
-      working.then(resolve, reject);
-      timer = port.clock.setTimer(timeoutMs, () => {
-        const message = `step ${JSON.stringify(call.name)} did not finish in ${timeoutMs} ms`;
-        const error = new EngineError("WAIT_TIMEOUT", message);
-        reject(error);
-        own.abort(() => error);
-      });
+  const working = run.working.run(call, step.work, context);
+  if (!timeoutMs) return working;
+  return new Promise((resolve, reject) => {
+    const timer = port.clock.setTimer(timeoutMs, () => {
+      const message = `step ${JSON.stringify(call.name)} did not finish in ${timeoutMs} ms`;
+      const error = new EngineError("WAIT_TIMEOUT", message);
+      reject(error);
+      own.abort(() => error);
     });
-  } finally {
-    timer?.cancel();
-    call.interrupt = undefined;
-  }
+    working.finally(() => timer.cancel()).then(resolve, reject);
+  });
 }
 
 /** 0.4.0 passed no argument, so a function like `(limit = 10) => …` must still get its default. */
 function hasDefaultArgument({ work }: StepArguments): boolean {
-  return work.length === 0 && /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/.test(String(work));
+  return work.length === 0 && firstHasDefault.test(Function.prototype.toString.call(work));
 }
 
 function contextOf(run: HandlerRun, call: Call, step: StepArguments, own: LazySignal): StepContext {
   const { port, journal } = run;
   const hasAttempts = step.options?.attempts ?? port.settings.stepDefaults?.attempts;
-  const { failures = 0, generation = 0 } = call.entry;
-  let signal: AbortSignal | undefined;
-  return {
-    attempt: hasAttempts ? failures + 1 : port.attempt.attempt + journal.failedUses(call.name),
-    get idempotencyKey() {
-      return uuidOf([port.queue, port.attempt.id, port.terms.incarnation, call.name, generation]);
-    },
-    get signal() {
-      signal ??= AbortSignal.any([port.signal, own.signal]);
-      return signal;
-    },
-  };
-}
-
-/** Paused jobs depend on this never changing. Some services accept only UUIDs of version 4 as keys. */
-function uuidOf(parts: readonly unknown[]): string {
-  const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
-  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
+  const first = hasAttempts ? 1 : port.attempt.attempt + journal.failedUses(call.name);
+  return new LazyStepContext(port, call, first + (call.entry.failures ?? 0), own);
 }
 
 async function save(run: HandlerRun, call: Call, step: StepArguments, returned: unknown) {
   const { name } = call;
-  const what = `the result of step ${JSON.stringify(name)}`;
-  const json = resultJson(returned, what);
+  const json = resultJson(returned, name);
   const bytes = json === undefined ? 0 : Buffer.byteLength(json);
   if (bytes > RESULT_BYTES_MAX) {
     const advice = "store it elsewhere and return a reference";
     throw refused(
-      `${what} is ${bytes} bytes of JSON; the limit is ${RESULT_BYTES_MAX}, so ${advice}`,
+      `the result of step ${JSON.stringify(name)} is ${bytes} bytes of JSON; the limit is ${RESULT_BYTES_MAX}, so ${advice}`,
     );
   }
-  run.journal.spend(bytes, what);
+  run.journal.spend(bytes, name);
   // A later run gets the result from JSON, so this one does too.
   const resultOf = () => (json === undefined ? undefined : JSON.parse(json));
   const onComplete = step.options?.onComplete;
@@ -148,14 +128,14 @@ async function save(run: HandlerRun, call: Call, step: StepArguments, returned: 
       onComplete ? (tx) => onComplete(tx, resultOf()) : undefined,
     );
   } catch (error) {
-    run.journal.spend(-bytes, what);
+    run.journal.spend(-bytes, name);
     throw error;
   }
   run.journal.setSaved(call);
   // The outer step may be tried again in this run.
   if (call.entry.within)
     run.journal.loaded.steps.set(call.key, { result: resultOf(), revision: 0, bytes });
-  run.settle(call, { value: resultOf() });
+  run.settleSaved(call, { value: resultOf() });
 }
 
 /** Gives the handler the original error of a step without `attempts`. */
@@ -164,10 +144,7 @@ function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
   if (call.entry.within) throw thrown;
   const error = storeError(thrown);
   try {
-    run.journal.spend(
-      JSON.stringify(error).length,
-      `the error of step ${JSON.stringify(call.name)}`,
-    );
+    run.journal.spend(JSON.stringify(error).length, call.name);
     run.journal.moveToFailure(call);
   } catch (limit) {
     return run.fail(limit);

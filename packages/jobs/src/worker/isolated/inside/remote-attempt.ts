@@ -118,6 +118,10 @@ export class RemoteAttempt implements AttemptPort {
     this.#signal.abort(() => reason);
   }
 
+  throwIfAborted(): void {
+    this.#signal.throwIfAborted();
+  }
+
   addWrite(write: Write): void {
     if (!this.isOver) return void this.#completion.push(write);
     const message = `the attempt at job ${JSON.stringify(this.attempt.id)} is over, so its writes are refused`;

@@ -1,0 +1,49 @@
+import { createHash } from "node:crypto";
+import type { LazySignal } from "@d-engine/coordination/internal";
+import type { StepContext } from "../../api/handler-types.js";
+import type { AttemptPort } from "./attempt-port.js";
+import type { Call } from "./call.js";
+
+/** The argument of a step's function. Its key and signal are made on first use. */
+export class LazyStepContext implements StepContext {
+  declare readonly idempotencyKey: string;
+  declare readonly signal: AbortSignal;
+  readonly attempt: number;
+  readonly #port: AttemptPort;
+  readonly #call: Call;
+  readonly #own: LazySignal;
+  #signal: AbortSignal | undefined;
+
+  static readonly idempotencyKey = {
+    enumerable: true,
+    get(this: LazyStepContext) {
+      const { queue, attempt, terms } = this.#port;
+      const { name, entry } = this.#call;
+      return uuidOf([queue, attempt.id, terms.incarnation, name, entry.generation ?? 0]);
+    },
+  };
+
+  static readonly signal = {
+    enumerable: true,
+    get(this: LazyStepContext) {
+      this.#signal ??= AbortSignal.any([this.#port.signal, this.#own.signal]);
+      return this.#signal;
+    },
+  };
+
+  constructor(port: AttemptPort, call: Call, attempt: number, own: LazySignal) {
+    this.attempt = attempt;
+    this.#port = port;
+    this.#call = call;
+    this.#own = own;
+    // Own properties survive a spread. Getters in an object literal would slow the garbage collector.
+    Object.defineProperty(this, "idempotencyKey", LazyStepContext.idempotencyKey);
+    Object.defineProperty(this, "signal", LazyStepContext.signal);
+  }
+}
+
+/** Paused jobs depend on this never changing. Some services accept only UUIDs of version 4 as keys. */
+function uuidOf(parts: readonly unknown[]): string {
+  const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
+  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
+}
