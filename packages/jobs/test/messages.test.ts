@@ -60,6 +60,10 @@ describe("the mailbox", () => {
 
   it.each<[string, (job: Job<unknown>) => Promise<unknown>[]]>([
     ["a sleep", (job) => [job.receive("a"), job.sleep("b", 100)]],
+    [
+      "a sleep, from inside a function",
+      (job) => [(async () => await job.receive("a"))(), job.sleep("b", 100)],
+    ],
     ["a labeled sleep", (job) => [job.receive("a").then(String), job.sleep("b", 100).then(String)]],
     [
       "a function",
@@ -92,6 +96,23 @@ describe("the mailbox", () => {
       await bed.jobs.post(id, "yes");
       expect(await bed.jobs.result(id)).toBe(2);
     })(),
+  );
+
+  it(
+    "gives different messages to two receives that are raced again together",
+    withQueue(async (bed) => {
+      bed.work(async (job) => {
+        const both = Promise.all([job.receive("a"), job.receive("b")]);
+        await Promise.race([both, job.sleep("first", 500)]);
+        return await Promise.race([both, job.sleep("second", 9_000)]);
+      });
+      const { id } = await bed.jobs.add(null);
+      for (const text of ["one", "two"]) {
+        await bed.cluster.advance(2_000);
+        await bed.jobs.post(id, text);
+      }
+      expect(await bed.jobs.result(id)).toEqual(["one", "two"]);
+    }),
   );
 
   it(

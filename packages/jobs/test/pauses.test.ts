@@ -188,6 +188,23 @@ describe("a paused job", () => {
     }),
   );
 
+  it(
+    "keeps the winner of a race if a deploy removes the step before it",
+    withQueue(async (bed) => {
+      let isDeployed = false;
+      bed.work(async (job) => {
+        if (!isDeployed) await job.step("old", () => undefined);
+        const late = bed.cluster.advance(10).then(() => job.step("work", () => "in time"));
+        return [await Promise.race([late, job.sleep("limit", 1_000)]), await job.waitFor("go")];
+      });
+      const { id } = await bed.jobs.add(null);
+      await bed.cluster.advance(3_000);
+      isDeployed = true;
+      await bed.jobs.send(id, "go");
+      expect(await bed.jobs.result(id)).toEqual(["in time", null]);
+    }),
+  );
+
   it.each(["slow work", "a new step", "a removed step"])(
     "keeps the winner of a race despite %s",
     (change) =>

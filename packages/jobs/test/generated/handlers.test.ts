@@ -9,7 +9,9 @@ import { Trial } from "./trial.js";
 const handlersPerSeed = 4;
 const handlers = Number(process.env.HANDLERS ?? repeats(600));
 
-it.each(numbers(Math.ceil(handlers / handlersPerSeed)).map((at) => firstSeed + at))(
+const seeds = numbers(Math.ceil(handlers / handlersPerSeed)).map((at) => firstSeed + at);
+
+it.each(seeds)(
   `takes the path of a straight run, with SEED=%i HANDLERS=${handlersPerSeed}`,
   async (seed) => {
     const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);

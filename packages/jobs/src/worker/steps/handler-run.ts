@@ -82,6 +82,7 @@ export class HandlerRun {
   #reactedMs: number;
   /** Whether the journal lacks any sign that the handler has continued after the last failure. */
   #followsFailure = false;
+  #onTaken: (() => void) | undefined;
   #isAdvanceDue = false;
   #onIdle: (() => void) | undefined;
 
@@ -112,6 +113,7 @@ export class HandlerRun {
 
   /** Starts a call of the handler. `reach` must end in `replay`, `record`, `settle` or `wait`. */
   begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
+    if (this.#onTaken !== undefined) this.#acceptOffer();
     const enclosure = this.task.enclosingFrame(this.working.count > 0);
     const call = new Call(
       kind,
@@ -231,6 +233,27 @@ export class HandlerRun {
     this.#resolve(call, call.outcome!);
   }
 
+  /** Whether the handler has got a value that is not in the journal. Only a pause can take that back. */
+  get hasOffer(): boolean {
+    return this.#onTaken !== undefined;
+  }
+
+  /** Resolves a call on trial. If the handler makes another call or ends, `onTaken` must deliver it. */
+  offer(call: Call, value: unknown, onTaken: () => void): void {
+    this.#onTaken = onTaken;
+    this.#isReacting = true;
+    this.pauser.onActivity();
+    call.promise.fulfill(value);
+    this.advanceSoon();
+  }
+
+  #acceptOffer(): void {
+    const [onTaken, isReacting, reactedMs] = [this.#onTaken!, this.#isReacting, this.#reactedMs];
+    this.#onTaken = undefined;
+    onTaken();
+    [this.#isReacting, this.#reactedMs] = [isReacting, reactedMs];
+  }
+
   /** Lets the scheduler act once the handler has reacted to all that it has got so far. */
   advanceSoon(): void {
     if (this.#isAdvanceDue) return;
@@ -240,6 +263,7 @@ export class HandlerRun {
 
   /** Called when the handler has returned or thrown. */
   end(outcome: Ended): void {
+    if (this.#onTaken !== undefined) this.#acceptOffer();
     if (this.state !== "running") return this.pauser.onContinued();
     this.leave("ended");
     const isPrompt = this.#isReacting;
@@ -261,6 +285,7 @@ export class HandlerRun {
 
   leave(state: "ended" | "abandoned"): void {
     this.state = state;
+    this.#onTaken = undefined;
     this.waits?.close();
     this.pauser.onActivity();
     this.#scheduler.stop();

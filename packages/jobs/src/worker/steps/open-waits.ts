@@ -125,8 +125,7 @@ export class OpenWaits {
   /** Offers the next message to a `receive` that the handler may no longer need. */
   lastResort(): EndedWait | undefined {
     if (this.receivers.size === 0) return undefined;
-    const newest = Math.max(...this.all.filter(isBlocking).map(({ call }) => call.entry.after!));
-    return this.#offerMessage((fits) => this.receivers.lastResort(newest, fits), Boolean);
+    return this.#offerMessage((fits) => this.receivers.lastResort(fits), Boolean);
   }
 
   close(): void {

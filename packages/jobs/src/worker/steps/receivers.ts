@@ -16,11 +16,9 @@ const rank = {
   needed: 0,
   /** A listener beside the handler, or a promise that several places await. */
   listening: 1,
-  /** Inside a function that has lost a race. The handler may still await that function again. */
+  /** It has lost a race, as far as the trace shows. A promise that is raced again looks the same. */
   outrun: 2,
-  /** It has lost a race, as far as the trace shows. */
-  dropped: 3,
-  lost: 4,
+  lost: 3,
 };
 
 /** Chooses among the open calls of `receive`, so that one that has lost a race takes no message. */
@@ -69,10 +67,9 @@ export class Receivers {
     return this.#best(rank.listening, isEligible);
   }
 
-  /** Returns the call that gets it if the handler is stuck. `newest` is the `after` of its newest wait. */
-  lastResort(newest: number, isEligible: (call: Call) => boolean): Call | undefined {
-    const isLast = (call: Call) => isEligible(call) && call.entry.after! >= newest;
-    return this.#best(rank.outrun, isEligible) ?? this.#best(rank.dropped, isLast);
+  /** Returns the call that is offered the message if the handler has nothing else to do. */
+  lastResort(isEligible: (call: Call) => boolean): Call | undefined {
+    return this.#best(rank.outrun, isEligible);
   }
 
   #best(rankMax: number, isEligible: (call: Call) => boolean): Call | undefined {
@@ -81,8 +78,10 @@ export class Receivers {
       const own = rankOf(call, trace);
       if (own > (best?.rank ?? rankMax) || !isEligible(call)) continue;
       if (own === rank.needed) return call;
-      // An older call is more likely to have lost.
-      if (own !== best?.rank || call.entry.after! > best.call.entry.after!)
+      // An older call is more likely to have lost. If the handler needs several calls that were made
+      // together, the last to be offered a message keeps it.
+      const newer = best === undefined ? 1 : call.entry.after! - best.call.entry.after!;
+      if (own !== best?.rank || newer > 0 || (newer === 0 && own === rank.outrun))
         best = { call, rank: own };
     }
     return best?.call;
@@ -101,5 +100,5 @@ function rankOf({ promise, awaits }: Call, { wasNeeded, isNeeded }: Trace): numb
   if (promise.hasLost) return rank.lost;
   if (isNeeded || awaits === 0) return rank.needed;
   if (!wasNeeded) return rank.listening;
-  return promise.resumesFunction ? rank.outrun : rank.dropped;
+  return rank.outrun;
 }

@@ -69,9 +69,9 @@ export class ReplayOrder {
 
   /** Returns how many milliseconds `call` should wait for the missing calls. */
   patienceFor(call: Call): number {
-    if (call.entry.isInserted || call.entry.within) return 0;
+    if (this.missing.size === 0 || call.entry.isInserted || call.entry.within) return 0;
     let longestMs = 0;
-    for (const other of this.missing.values()) {
+    for (const other of this.#lackingBefore(call)) {
       const isLate = other.lagMs !== undefined;
       const isRival = areRivals(call, other);
       // If both followed other work, that work may end in another order this time.
@@ -81,6 +81,16 @@ export class ReplayOrder {
       longestMs = Math.max(longestMs, ms);
     }
     return longestMs;
+  }
+
+  /** If a deploy has removed a missing call, the calls that once followed it may be next. */
+  *#lackingBefore({ isKnown, entry }: Call): Generator<JournalEntry> {
+    yield* this.missing.values();
+    if (!isKnown) return;
+    const [first] = this.missing.values();
+    const from = Math.max(first!.after! + 1, entry.after!);
+    for (const [after, calls] of this.#expected)
+      if (after >= from && after < (entry.order ?? Number.POSITIVE_INFINITY)) yield* calls.values();
   }
 
   #expectCalls(): void {

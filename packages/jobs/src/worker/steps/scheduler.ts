@@ -43,6 +43,7 @@ export class Scheduler {
     const run = this.#run;
     const { order, waits, journal } = run;
     if (run.state === "abandoned" || this.#isCanceling) return;
+    if (run.hasOffer) return void (this.#actOnIdle() || journal.isSaved || this.#flush());
     if (run.state === "running" && waits?.receivers.traceNew(run.progress))
       return run.advanceSoon();
     const next = run.state === "ended" ? order.queue[0] : order.next();
@@ -175,18 +176,23 @@ export class Scheduler {
     const run = this.#run;
     const { pauser, gated } = run;
     const blocking = run.waits?.all.filter(isBlocking) ?? [];
-    if (gated.size === 0 && blocking.length === 0) return false;
-    if (run.isCanceling) {
+    if (gated.size === 0 && blocking.length === 0 && !run.hasOffer) return false;
+    if (run.isCanceling && !run.hasOffer) {
       const isNew =
         gated.size > 0 || blocking.some(({ call }) => call.entry.after === run.order.last);
       if (pauser.hasRested(isNew ? 0 : lastResortMs)) this.#cancelOpenCalls();
       return false;
     }
     const receiver = run.waits?.lastResort();
-    const restMs = Math.max(pauser.lingerMs, receiver === undefined ? 0 : lastResortMs);
-    const handsBack = run.port.notices.isClosing && (gated.size > 0 || restMs > 0);
+    // A newer wait shows that the handler is not just busy with other work.
+    const hasMovedOn =
+      receiver && blocking.some(({ call }) => call.entry.after! > receiver.wait.call.entry.after!);
+    const restMs = Math.max(pauser.lingerMs, receiver && !hasMovedOn ? lastResortMs : 0);
+    const handsBack =
+      run.isCanceling || (run.port.notices.isClosing && (gated.size > 0 || restMs > 0));
     if (restMs > 0 && !handsBack && !pauser.hasRested(restMs)) return false;
-    if (receiver !== undefined && !handsBack) this.#endWait(receiver);
+    if (receiver !== undefined && !handsBack && (this.#canLeave || !hasMovedOn))
+      this.#offer(receiver);
     else if (this.#canLeave) return !pauser.hasRested(0) || this.#pause(handsBack);
     // Nothing reports the release of a lock.
     else if (pauser.hasRested(lastResortMs)) {
@@ -194,6 +200,21 @@ export class Scheduler {
       run.advanceSoon();
     }
     return false;
+  }
+
+  /** Finds out whether a `receive` has lost its race: if so, the message makes no difference. */
+  #offer(receiver: EndedWait): void {
+    const run = this.#run;
+    const { wait, end } = receiver;
+    if (!this.#canLeave) return this.#endWait(receiver);
+    const isFirst = !run.hasOffer;
+    run.waits!.receivers.delete(wait.call);
+    run.offer(wait.call, structuredClone(run.journal.loaded.messages[end.message!]!.result), () => {
+      this.#endWait(receiver);
+      // Otherwise another call has got the same message, which only a new run can forget.
+      if (isFirst) run.deliver(wait.call);
+      else run.restart();
+    });
   }
 
   /** Returns false if the journal must be flushed first. */
