@@ -254,7 +254,7 @@ describe("retry", () => {
   it.each([false, true])(
     "runs failed children again (after a step with attempts: %s)",
     async (undoes) => {
-      const { jobs, onError, until } = await testQueue();
+      const { jobs, onError, until, warnings } = await testQueue();
       const { calls, step } = services({ bob: 1 });
       const handler = async (job: Job<string>) => {
         if (job.data) return await step(job, job.data, { attempts: 1 });
@@ -269,6 +269,7 @@ describe("retry", () => {
       const { id } = await jobs.add(null);
       await until(id, "failed");
       if (undoes) await expect(jobs.retry(id)).rejects.toThrow("may have undone");
+      expect(warnings).toHaveLength(undoes ? 0 : 1);
       await jobs.retry(id, undoes ? { fromStep: "all" } : {});
       await jobs.result(id);
       expect(calls.slice(3)).toEqual(undoes ? ["ann", "bob"] : ["bob"]);

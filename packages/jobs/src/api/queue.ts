@@ -408,7 +408,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await videos.retry(id, { fromStep: "encode" });
    * @throws EngineError `INVALID_REQUEST` if the job has no step `fromStep`. Also if `fromStep` is
    *   missing although the handler ran further steps, such as a refund, after the last failure of a step
-   *   with `attempts` or of a child. `VERSION_MISMATCH` if a worker of the queue is too old.
+   *   with `attempts`. `VERSION_MISMATCH` if a worker of the queue is too old.
    */
   async retry(id: string, options?: RetryOptions): Promise<boolean> {
     checkRetry({ id, options });

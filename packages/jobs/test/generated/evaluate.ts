@@ -125,7 +125,8 @@ export class Evaluation {
         await run(node.fallback, 1);
         // A step without `attempts` would run again, as it always has.
         if (!node.rethrows || !why.endsWith("FailedError")) return values;
-        await run(quickStep, 2);
+        // Likewise, `retry` guards failed children only if the step that undoes them has `attempts`.
+        await run({ ...quickStep, attempts: 1 }, 2);
         throw error;
       }
     } else if (node.kind === "work") {

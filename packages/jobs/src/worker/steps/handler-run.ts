@@ -20,6 +20,8 @@ export interface RunMemory {
   readonly originals: Map<string, unknown>;
   /** The failures for which a replayed error will not do. */
   readonly needsOriginal: Set<string>;
+  /** Whether the handler is known to do other work while it seems to wait. */
+  readonly lingers?: true;
   readonly check?: ReplayCheck | undefined;
 }
 
@@ -93,7 +95,7 @@ export class HandlerRun {
     this.task = setup.task;
     this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
     this.check = port.settings.checkReplay ? new ReplayCheck(this.memory.check) : undefined;
-    this.pauser = new Pauser(port, () => this.advanceSoon());
+    this.pauser = new Pauser(port, this.memory.lingers === true, () => this.advanceSoon());
     this.#isReacting = setup.isStarting;
     this.#reactedMs = setup.startedMs;
     port.onNotice = () => this.#onNotice();
@@ -250,6 +252,8 @@ export class HandlerRun {
   #acceptOffer(): void {
     const [onTaken, isReacting, reactedMs] = [this.#onTaken!, this.#isReacting, this.#reactedMs];
     this.#onTaken = undefined;
+    // Work from before the offer may have ended just now.
+    if (!isReacting && this.pauser.lingerMs === 0) return this.restart({ lingers: true });
     onTaken();
     [this.#isReacting, this.#reactedMs] = [isReacting, reactedMs];
   }
@@ -278,9 +282,9 @@ export class HandlerRun {
   }
 
   /** Abandons the run and calls the handler again. */
-  restart(): void {
+  restart(more?: Pick<RunMemory, "lingers">): void {
     this.leave("abandoned");
-    this.#conclude(() => ({ ...this.memory, check: this.check }));
+    this.#conclude(() => ({ ...this.memory, ...more, check: this.check }));
   }
 
   leave(state: "ended" | "abandoned"): void {

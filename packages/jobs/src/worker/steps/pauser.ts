@@ -18,6 +18,7 @@ export class Pauser {
   /** The number of calls that the handler has made. */
   calls = 0;
   readonly #port: AttemptPort;
+  readonly #lingers: boolean;
   readonly #onRested: () => void;
   /** For how long the handler has made no call and got no outcome. 0 stands for one event-loop iteration. */
   #restedMs = -1;
@@ -25,16 +26,18 @@ export class Pauser {
   /** Set from the pause until the handler continues. `unneeded` are the waits that it did not await. */
   #paused: { readonly atMs: number; readonly unneeded: readonly Wait[] } | undefined;
 
-  constructor(port: AttemptPort, onRested: () => void) {
+  constructor(port: AttemptPort, lingers: boolean, onRested: () => void) {
     this.#port = port;
+    this.#lingers = lingers;
     this.#onRested = onRested;
   }
 
   /** How long the handler must have rested before the job pauses here. */
   get lingerMs(): number {
     const { earlyPause, timeoutMs = Number.POSITIVE_INFINITY } = this.#port.terms;
-    if (earlyPause === undefined || this.calls > earlyPause.calls) return 0;
-    return Math.min(earlyPause.lingerMs, 0.9 * timeoutMs);
+    const isKnown = earlyPause !== undefined && this.calls <= earlyPause.calls;
+    const ms = isKnown ? earlyPause.lingerMs : this.#lingers ? lingerMs.min : 0;
+    return Math.min(ms, 0.9 * timeoutMs);
   }
 
   onActivity(): void {

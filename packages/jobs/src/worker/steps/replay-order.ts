@@ -20,6 +20,7 @@ export class ReplayOrder {
   readonly queue: Call[] = [];
   /** The stored calls that the handler has not made, by their `after`. */
   readonly #expected = new Map<number, Map<string, JournalEntry>>();
+  readonly #orders = new Set<number | undefined>();
   readonly #isStrict: boolean;
   readonly #patienceMsMax: number;
 
@@ -30,17 +31,18 @@ export class ReplayOrder {
   ) {
     this.#isStrict = isStrict;
     this.#patienceMsMax = (timeoutMs ?? Number.POSITIVE_INFINITY) / 4;
+    for (const { order } of entries.values()) this.#orders.add(order);
     for (const [key, entry] of entries) {
       if (entry.after === undefined || entry.within) continue;
-      const calls = this.#expected.get(entry.after) ?? new Map<string, JournalEntry>();
-      this.#expected.set(entry.after, calls.set(key, entry));
+      const after = this.#dueAfter(entry);
+      this.#expected.set(after, (this.#expected.get(after) ?? new Map()).set(key, entry));
     }
     this.#expectCalls();
   }
 
   onMade({ key, entry }: Call): void {
     this.missing.delete(key);
-    this.#expected.get(entry.after!)?.delete(key);
+    this.#expected.get(this.#dueAfter(entry))?.delete(key);
   }
 
   add(call: Call): void {
@@ -91,6 +93,14 @@ export class ReplayOrder {
     const from = Math.max(first!.after! + 1, entry.after!);
     for (const [after, calls] of this.#expected)
       if (after >= from && after < (entry.order ?? Number.POSITIVE_INFINITY)) yield* calls.values();
+  }
+
+  /** A call of another branch may have followed a failure by chance, and that may have been cleared since. */
+  #dueAfter({ after = 0, isConcurrent, lagMs }: JournalEntry): number {
+    let order = after;
+    if (isConcurrent && lagMs !== undefined)
+      while (order > 0 && !this.#orders.has(order)) order -= 1;
+    return order;
   }
 
   #expectCalls(): void {

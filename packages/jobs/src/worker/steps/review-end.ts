@@ -1,4 +1,10 @@
-import { causesOf, describeError, isCancellation, PermanentFailure } from "../../api/job-errors.js";
+import {
+  causesOf,
+  describeError,
+  failedStepOf,
+  isCancellation,
+  PermanentFailure,
+} from "../../api/job-errors.js";
 import { failureKey, reopened, STEPS_MAX } from "../../store/journal-entry.js";
 import type { Call, Ended } from "./call.js";
 import { mayHaveStoppedUndoing } from "./cancellation.js";
@@ -12,6 +18,7 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
   const hasThrown = "error" in outcome;
   if (hasThrown && causesOf(outcome.error, STEPS_MAX).some(isCancellation))
     return { error: endOfCancellation(run, outcome.error) };
+  if (hasThrown) warnOfUnguardedRetry(run, failedStepOf(outcome.error));
   // A missing field of a replayed error causes a TypeError.
   const mayBeMisled = isPrompt && (!hasThrown || outcome.error instanceof TypeError);
   const startsAgain =
@@ -20,6 +27,21 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
   const error = hasThrown && !startsAgain ? undefined : run.check?.checkEnd(run.order.missing);
   if (error !== undefined) return { error };
   return startsAgain ? { ...run.memory, check: undefined } : outcome;
+}
+
+/** After the failure of children, `retry` refuses only if a later step has `attempts`. */
+function warnOfUnguardedRetry({ journal, port }: HandlerRun, step: string | undefined): void {
+  const { entries } = journal.loaded;
+  const order = step === undefined ? undefined : entries.get(`children/${step}`)?.order;
+  if (order === undefined) return;
+  const later = [...entries].filter(
+    ([key, { after = 0 }]) => after >= order && /^(?:step|children)\//.test(key),
+  );
+  if (later.length === 0 || later.some(([, { mayUndo }]) => mayUndo)) return;
+  port.warn(
+    `a retry would run the children of ${JSON.stringify(step)} again, although other steps have run since ` +
+      "they failed; if those steps undo work, give them the option attempts",
+  );
 }
 
 /** Another attempt would only replay the cancellation. */
@@ -52,13 +74,16 @@ function errorOf({ outcome }: Call): unknown {
 }
 
 /** Returns the steps without `attempts` whose errors the handler has thrown, wrapped or quoted. */
-function escapedIn({ failed, lastFailed }: HandlerRun, thrown: unknown, isPrompt: boolean): Call[] {
+function escapedIn(
+  { failed, lastFailed, hasFinalFailure }: HandlerRun,
+  thrown: unknown,
+  isPrompt: boolean,
+): Call[] {
   // Several steps may throw the same value. The last of them counts.
   const sources = new Map(failed.map((call) => [errorOf(call), call]));
   const causes = causesOf(thrown, 2 * STEPS_MAX, (error) => !sources.has(error));
   const escaped = causes.flatMap((error) => sources.get(error) ?? []);
-  if (escaped.length > 0 || !isPrompt || !lastFailed || !failed.includes(lastFailed))
-    return escaped;
+  if (escaped.length > 0 || !isPrompt || !lastFailed || hasFinalFailure) return escaped;
   const quote = `: ${describeError(errorOf(lastFailed)).message}`;
   return describeError(thrown).message.endsWith(quote) ? [lastFailed] : [];
 }
