@@ -117,6 +117,8 @@ export function peer<Exports>(name: string): Exports {
   try {
     return requirePeer(name) as Exports;
   } catch (cause) {
-    throw new Error(`cannot load ${name}; run npm install and npm rebuild in bench/peers`, { cause });
+    throw new Error(`cannot load ${name}; run npm install and npm rebuild in bench/peers`, {
+      cause,
+    });
   }
 }
