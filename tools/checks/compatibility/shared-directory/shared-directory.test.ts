@@ -7,6 +7,7 @@ import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
 import { isBeforeRelease } from "../../before-release.js";
 import { runTool } from "../../packages/run-tool.js";
 import { skipUntilRelease } from "../../release-only.js";
+import { sample } from "../../sample.js";
 import { RELEASES } from "../releases.mjs";
 import { storedFormat } from "../stored-data/stored-format.js";
 import { AppProcess } from "./app-process.js";
@@ -27,8 +28,8 @@ const lockPassesWithinMs = 5_000;
 const newest = RELEASES.at(-1)!;
 /** The last release with format 1, and the only one whose workers lack steps. */
 const lastWithoutSteps = RELEASES.filter(({ hasSteps }) => !hasSteps).at(-1)!;
-/** Each release must be built and takes minutes, so only `.ci/run --release` tests all of them. */
-const releases = isBeforeRelease ? RELEASES : [lastWithoutSteps, newest];
+/** Each release must be built and takes minutes, so CI takes the one that its upgrade needs too. */
+const releases = isBeforeRelease ? RELEASES : sample([newest, lastWithoutSteps]);
 
 describe.each(releases)(
   "a data directory shared by version $version and this checkout",

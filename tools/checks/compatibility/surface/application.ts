@@ -144,6 +144,7 @@ async function pauseJobWithSteps(root: string, client: EngineClient): Promise<vo
   const uploads = (await loadJobPackages(root)).queue(client, "uploads");
   const delayMs = 3_600_000;
   await uploads.add({}, { id: "paused" });
+  await uploads.send("paused", "unused", 1);
   for (const id of ["delayed-1", "delayed-2"]) await uploads.add({}, { id, delayMs });
   const worker = uploads.work(async (job) => {
     await job.step("scan", () => "clean");

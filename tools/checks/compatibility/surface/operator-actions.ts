@@ -6,6 +6,8 @@ import { consoleCall, factsOf } from "./pages.js";
  * Order matters in both.
  */
 export interface Actions {
+  /** Commands that run before the calls. */
+  readonly first?: string;
   readonly calls: readonly (readonly [path: string, fields?: object])[];
   readonly commands: string;
 }
@@ -13,6 +15,8 @@ export interface Actions {
 const name = "uploads";
 
 export const QUEUE_ACTIONS: Actions = {
+  // Any signal wakes the job.
+  first: "queue show uploads paused --json",
   calls: [
     ["queue-list"],
     ["queue", { name }],
@@ -30,7 +34,6 @@ export const QUEUE_ACTIONS: Actions = {
     ["remove-jobs", { name, state: "failed" }],
   ],
   commands: `
-    queue show uploads paused --json
     queue show orders --json
     queue history uploads --json
     queue send uploads paused approved true --json
@@ -62,11 +65,11 @@ export const STORE_ACTIONS: Actions = {
 
 /** Records the responses of the console at `admin`, and the output of the commands. */
 export async function readActions(
-  { calls, commands }: Actions,
+  { first, calls, commands }: Actions,
   admin: string,
   run: (commands: string) => Promise<SurfaceList>,
 ): Promise<SurfaceList> {
-  const found: Record<string, readonly string[]> = {};
+  const found: Record<string, readonly string[]> = first ? { ...(await run(first)) } : {};
   for (const [path, fields = {}] of calls) {
     const response = await consoleCall(admin, path, fields);
     found[`POST /api/${path} ${JSON.stringify(fields)}`] = await factsOf(response);
