@@ -69,7 +69,7 @@ export async function readActions(
   admin: string,
   run: (commands: string) => Promise<SurfaceList>,
 ): Promise<SurfaceList> {
-  const found: Record<string, readonly string[]> = first ? { ...(await run(first)) } : {};
+  const found = { ...(first ? await run(first) : {}) };
   for (const [path, fields = {}] of calls) {
     const response = await consoleCall(admin, path, fields);
     found[`POST /api/${path} ${JSON.stringify(fields)}`] = await factsOf(response);
