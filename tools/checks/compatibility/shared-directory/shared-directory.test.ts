@@ -274,6 +274,8 @@ describe.each(releases)(
             await old.call("mixed", "add", id);
             await expect.poll(() => recent.call("mixed", "runs")).toContain(id);
           }
+          // A closing worker would hand the parent back before it adds its child.
+          await expect.poll(() => recent.call("mixed", "state", "parent")).toBe("delayed");
           await recent.call("mixed", "stop");
           const deduped = await recent.call("mixed", "add", "deduped", { dedupe: "key" });
           await recent.call("mixed", "add", "signaled");
