@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
+import { freePort, removeInUse } from "@d-engine/harness";
 import type { Command } from "commander";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { buildProgram, runCli } from "../src/cli/run-cli.js";
@@ -91,7 +91,7 @@ describe.skipIf(process.platform === "win32")(
       const watch = await command("watch", "key", "--progress", "--data-dir", dataDir).says(
         /progress/,
       );
-      rmSync(dataDir, { recursive: true, maxRetries: 5 });
+      removeInUse(dataDir);
       const stderr = expect.stringContaining("was deleted");
       expect(await lock.exited).toMatchObject({ status: 5, stderr });
       expect(await watch.exited).toMatchObject({ status: 1, stderr });

@@ -1,7 +1,6 @@
-import { rmSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
-import { freePort, NodeProcess } from "@d-engine/harness";
+import { freePort, NodeProcess, removeInUse } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { buildProgram, runCli } from "../src/cli/run-cli.js";
@@ -54,7 +53,7 @@ describe("d-engine console", () => {
     expect(await runCli(args, io)).toBe(1);
     expect(result().err).toContain("the port is in use; choose another address with --listen");
 
-    rmSync(dataDir, { recursive: true, maxRetries: 5 });
+    removeInUse(dataDir);
     expect(await running.exited).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("was deleted"),

@@ -8,14 +8,13 @@ import {
   symlinkSync,
 } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
+import { freePort, removeInUse as remove } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { sample } from "../../../tools/checks/sample.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.js";
 
 const lost = { code: "DATA_DIR_LOST" };
-const remove = (path: string): void => rmSync(path, { recursive: true, maxRetries: 5 });
 const empty = (path: string): void => {
   for (const name of readdirSync(path)) remove(join(path, name));
 };

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
+import { removeInUse } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isBeforeRelease } from "../../../tools/checks/before-release.js";
 import { sample } from "../../../tools/checks/sample.js";
@@ -79,7 +80,7 @@ describe.skipIf(process.platform !== "linux")(
       await holder.call("lock", "job");
       const lock = join(dataDir, "lock");
       const before = readdirSync(lock).filter((name) => !name.endsWith(".tmp"));
-      rmSync(lock, { recursive: true, maxRetries: 5 });
+      removeInUse(lock);
 
       const newcomer = await startedProcess(dataDir);
       expect(await newcomer.call("hostPid")).toBe(host.pid);

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { CLI, Prng } from "@d-engine/harness";
+import { CLI, Prng, removeInUse } from "@d-engine/harness";
 import { EngineProcess, machineMs } from "./engine-process.js";
 import { type Acknowledged, SETTINGS, SharedStore, until } from "./shared-store.js";
 
@@ -190,13 +190,13 @@ class OwnershipRun implements AsyncDisposable {
   }
 
   async delete(): Promise<void> {
-    await this.#lose(() => rmSync(this.#dataDir, { recursive: true, maxRetries: 10 }));
+    await this.#lose(() => removeInUse(this.#dataDir));
   }
 
   async empty(): Promise<void> {
     await this.#lose(() => {
       for (const name of readdirSync(this.#dataDir)) {
-        rmSync(join(this.#dataDir, name), { recursive: true, force: true, maxRetries: 10 });
+        removeInUse(join(this.#dataDir, name));
       }
     });
   }
@@ -273,7 +273,7 @@ class OwnershipRun implements AsyncDisposable {
   #deleteLockFiles(): void {
     const lock = join(this.#dataDir, "lock");
     const paths = this.#below(2) === 0 ? [lock] : readdirSync(lock).map((name) => join(lock, name));
-    for (const path of paths) rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+    for (const path of paths) removeInUse(path);
   }
 
   async #verifyStopped(dataDir: string): Promise<void> {
