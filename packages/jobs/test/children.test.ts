@@ -1,5 +1,5 @@
 import { transact } from "@d-engine/coordination";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { type Job, type JobFailedError, PermanentFailure, queue } from "../src/index.js";
 import { fillStore, gate, testQueue } from "./engine-bed.js";
 import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
@@ -229,6 +229,80 @@ it(
       4,
     ]);
   }),
+);
+
+/** Fails a parent through its child, which has charged and whose own child has charged too. */
+async function loseChild(bed: QueueBed, how: string, undoes = false) {
+  const kids = queue<string>(bed.client, "kids");
+  const family = { kids, effects: [] as string[], id: "", isDown: true };
+  const note = (job: Job<string>, name: string) =>
+    job.step(name, () => family.effects.push(`${name} ${job.data}`));
+  const ship = () => {
+    if (family.isDown && !how.includes("canceled")) throw new PermanentFailure("down");
+  };
+  const handler = async (job: Job<string>) => {
+    await note(job, "charge");
+    if (job.data === "grandchild") return await job.sleep("nap", 20_000);
+    family.id = job.id;
+    try {
+      const shipped = job.sleep("pack", 500).then(() => job.step("ship", ship, { attempts: 1 }));
+      await Promise.all([shipped, job.child("inner", kids, "grandchild")]);
+    } catch (error) {
+      if (undoes) await note(job, "refund");
+      throw error;
+    }
+  };
+  kids.work(handler, { onError: () => undefined });
+  bed.work((job) => job.child("outer", kids, "child"));
+  await bed.jobs.add(null, { id: "parent" });
+  await bed.cluster.advance(2_000);
+  if (how === "trimmed") await kids.configure({ keep: { failed: { count: 0 } } });
+  else if (how === "removed") await kids.remove(family.id);
+  else await kids.cancel(family.id, { graceful: how !== "canceled" });
+  await bed.cluster.advance(3_000);
+  expect([await kids.get(family.id), (await bed.jobs.get("parent"))?.state]).toEqual([
+    undefined,
+    "failed",
+  ]);
+  family.isDown = false;
+  return family;
+}
+
+describe.each(["canceled", "canceled gracefully", "removed", "trimmed"])(
+  "a child that is %s",
+  (how) => {
+    it(
+      "repeats no step when its parent is retried",
+      withQueue(async (bed) => {
+        const { effects } = await loseChild(bed, how);
+        await bed.jobs.retry("parent");
+        await bed.jobs.result("parent");
+        expect(effects).toEqual(["charge child", "charge grandchild"]);
+      }),
+    );
+
+    it(
+      "leaves no keys once its parent is removed",
+      withQueue(async (bed) => {
+        await loseChild(bed, how);
+        await bed.jobs.remove("parent");
+        const { entries } = await bed.client.range({ prefix: "_coordination/jobs/" });
+        const keys = entries.map(({ key }) => Buffer.from(key).toString());
+        expect(keys.filter((key) => !/\/(live|history)\//.test(key))).toEqual([]);
+      }),
+    );
+
+    if (how === "canceled") return;
+    it(
+      "does not continue after it has undone its work",
+      withQueue(async (bed) => {
+        const { effects } = await loseChild(bed, how, true);
+        await bed.jobs.retry("parent");
+        await expect(bed.jobs.result("parent")).rejects.toThrow('removed after step "refund"');
+        expect(effects).toEqual(["charge child", "charge grandchild", "refund child"]);
+      }),
+    );
+  },
 );
 
 it.each(["removed", "trimmed", "retried from a step"])(

@@ -107,6 +107,22 @@ export const stepMutations: readonly Mutation[] = [
     tests: ["packages/jobs/test/children.test.ts"],
   },
   {
+    name: "removed-child-loses-steps",
+    breaks: "a canceled or removed child keeps its steps for its parent",
+    file: "packages/jobs/src/store/family.ts",
+    find: "if (await isRetained(change, id)) return;",
+    replace: "await isRetained(change, id);",
+    tests: ["packages/jobs/test/children.test.ts"],
+  },
+  {
+    name: "trimmed-child-loses-steps",
+    breaks: "a trimmed child keeps its steps for its parent",
+    file: "packages/jobs/src/store/retained-journals.ts",
+    find: "if (!mayBeRetained)",
+    replace: "if (!mayBeRetained || id)",
+    tests: ["packages/jobs/test/children.test.ts"],
+  },
+  {
     name: "early-pause-outlives-worker",
     breaks: "a job that was paused too early continues after a crash",
     file: "packages/jobs/src/worker/pause-monitor.ts",

@@ -5,6 +5,7 @@ import { changed, EXTENDED, type JobRecord, type StoredJob } from "./job-record.
 import { RESULT_BYTES_MAX, type StoredStep } from "./journal-entry.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { QueueChange } from "./queue-change.js";
+import { type Family, retainJournal } from "./retained-journals.js";
 import { planRewind } from "./rewind.js";
 
 /** Some of the `count` children of a step. */
@@ -15,12 +16,6 @@ export interface NewChildren {
   /** Whether these children were added before, and have failed or were suspended. */
   readonly areRetried: boolean;
   readonly jobs: readonly { readonly index: number; readonly job: PreparedJob }[];
-}
-
-/** The transaction's parts for the parent's queue and for the children's. */
-interface Family {
-  readonly ofParent: QueueChange;
-  readonly ofChildren: QueueChange;
 }
 
 /** The results of the children of one step. */
@@ -111,14 +106,23 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
     draft.delete(openKey);
     return draft.put(endedKey, JSON.stringify(result));
   }
+  const retainedKey = ofParent.store.keys.endedChild(parent.brood, id);
+  const retained = await ofParent.value<OpenChild>(retainedKey);
   if (job === undefined || job.record.state === "failed") {
-    const record = job?.record ?? changed(child.record, { brood: open?.brood });
+    const { brood, failedStep } = open ?? retained ?? {};
+    const record = job?.record ?? changed(child.record, { brood, failedStep });
     if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
     const rewind = await planRewind(ofChildren, { id, record });
     // The child has undone its work, so its failure stands until it is retried from a step.
     if (rewind instanceof Error) {
-      const error = { name: job!.record.error!.name, message: rewind.message };
-      return draft.put(endedKey, JSON.stringify({ ...ended, error }));
+      const error = { name: ended?.error?.name ?? "Canceled", message: rewind.message };
+      const result: ChildResult = { id, brood: parent.brood, at: ofParent.store.now(), error };
+      draft.delete(openKey);
+      draft.put(endedKey, JSON.stringify(result));
+      return await retainJournal(
+        { ofParent, ofChildren },
+        { id, record: changed(record, { parent }) },
+      );
     }
     rewind();
     if (job === undefined) ofChildren.insert(id, record, child.json);
@@ -126,6 +130,10 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
   } else if (job.claim?.entry.afterCancel === "suspend") {
     ofChildren.markActive({ ...job, claim: job.claim }, { afterCancel: "restart" });
   } else await ofChildren.extend(job, { parent });
+  if (retained !== undefined) {
+    draft.delete(retainedKey);
+    ofChildren.draft.delete(ofChildren.store.keys.retained(id));
+  }
   draft.delete(endedKey);
   draft.put(openKey, JSON.stringify({ queue: ofChildren.store.name, id } satisfies OpenChild));
 }

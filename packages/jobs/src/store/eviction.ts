@@ -8,6 +8,7 @@ import { type Entry, parse } from "./job-record.js";
 import { QueueKeys, queuesRoot } from "./queue-keys.js";
 import { queueNames } from "./queue-names.js";
 import { readIndex, wholeIndex } from "./read-index.js";
+import { removalOf } from "./retained-journals.js";
 
 /** The memory that the store counts for a key, besides its name and value. */
 const keyOverheadBytes = 208;
@@ -44,14 +45,12 @@ export async function evictionFor(
     if (limit <= 0) break;
     for (const { key, value, isInTwin } of (await readIndex(store, keys, state, { limit }))
       .entries) {
-      const { id, bytes, brood } = parse<Entry>(value);
+      const entry = parse<Entry>(value);
+      const { id, bytes } = entry;
       // The transaction replaces this job.
       if (written.has(keys.job(id))) continue;
       conditions.push({ key, exists: true });
-      for (const one of [key, ...keys.ofFinished(id, isInTwin)])
-        deletes.push({ kind: "delete", keys: one });
-      if (brood !== undefined)
-        deletes.push({ kind: "put", key: keys.orphans + brood, value: "true" });
+      deletes.push({ kind: "delete", keys: key }, ...removalOf(keys, entry, isInTwin));
       needed.keys -= finishedJob.keys;
       needed.bytes -= bytesMin + bytes;
       if (needed.keys <= 0 && needed.bytes <= 0) return txnParts(conditions, deletes);

@@ -11,14 +11,18 @@
 import type { JobError } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
 import type { Departure, QueueChange } from "./queue-change.js";
+import { type Family, isRetained, retainJournal } from "./retained-journals.js";
 
 /** The value of a key under `child/`. */
 export interface OpenChild {
   readonly queue: string;
   readonly id: string;
   readonly isSuspended?: true;
-  /** Names the children of a suspended child. */
+  /** Set if the key only retains the child's journal. */
+  readonly hasEnded?: true;
+  /** From the record of a child that is suspended or has ended. */
   readonly brood?: string | undefined;
+  readonly failedStep?: string | undefined;
 }
 
 /** The value of `orphans/BROOD`: `true` to cancel the children, or the key from which to suspend them. */
@@ -52,16 +56,30 @@ export async function orphanChildren(change: QueueChange, parent: Departure): Pr
     draft.require({ key: children, count: 0 });
     return false;
   }
-  const mayBeRetried = parent.isSuspended || parent.record.state === "failed";
+  const { state, parent: grandparent } = parent.record;
+  const mayBeRetried = state === "failed" || (state !== "completed" && grandparent !== undefined);
   markOrphans(change, brood, mayBeRetried ? { suspendFrom: "" } : true);
   return true;
 }
 
-/** Reports the end of children of one step to their parent, whose queue `change` belongs to. */
+/** Deletes the journal of a removed child, and cancels its children, unless its parent retains them. */
+export async function discardUnlessRetained(change: QueueChange, child: Departure): Promise<void> {
+  const { id, record } = child;
+  if (await isRetained(change, id)) return;
+  change.deleteSteps(id, record);
+  if (
+    record.brood !== undefined &&
+    change.draft.writes.has(change.store.keys.orphans + record.brood)
+  )
+    markOrphans(change, record.brood, true);
+}
+
+/** Reports the end of children of one step to their parent. */
 export async function reportToParent(
-  change: QueueChange,
+  family: Family,
   children: readonly Departure[],
 ): Promise<void> {
+  const change = family.ofParent;
   const { store, draft } = change;
   const { id, brood, step } = children[0]!.record.parent!;
   const prefix = store.keys.children(brood, step);
@@ -71,11 +89,11 @@ export async function reportToParent(
     change.value<Orphans>(store.keys.orphans + brood),
     ...places.map((place) => change.value<OpenChild>(prefix + place)),
   ]);
-  let reported = 0;
+  const ended: Departure[] = [];
   for (const [at, child] of children.entries()) {
     const [entry, resultKey] = [entries[at], store.keys.results(id, step) + places[at]];
     // A child that is retried by hand has reported before.
-    if (entry?.id !== child.id) await reportRetry(change, resultKey, child);
+    if (entry?.id !== child.id) await reportRetry(family, resultKey, child);
     else if (child.isSuspended) {
       const suspended: OpenChild = { ...entry, isSuspended: true, brood: child.record.brood };
       draft.put(prefix + places[at], JSON.stringify(suspended));
@@ -84,10 +102,12 @@ export async function reportToParent(
       if (orphans === true) continue;
       const result: ChildResult = { id: child.id, brood, at: store.now(), ...endOf(child) };
       draft.put(resultKey, JSON.stringify(result));
-      reported += 1;
+      ended.push(child);
     }
   }
+  const reported = ended.length;
   if (reported === 0) return;
+  await Promise.all(ended.map((child) => retainJournal(family, child)));
   // Only the last children of a step conflict with each other.
   const isLast = open.count <= reported;
   draft.require({ key: { prefix }, count: isLast ? reported : { greater: reported } });
@@ -97,7 +117,10 @@ export async function reportToParent(
 }
 
 /** The parent may have acted on the failure, so that stays its outcome. */
-async function reportRetry(change: QueueChange, key: string, child: Departure): Promise<void> {
+async function reportRetry(family: Family, key: string, child: Departure): Promise<void> {
+  const change = family.ofParent;
+  // It may have got children, or failed at another step.
+  if (await isRetained(family.ofChildren, child.id)) await retainJournal(family, child);
   const { result, error } = endOf(child);
   const before = error === undefined ? await change.value<ChildResult>(key) : undefined;
   if (before?.id === child.id)

@@ -5,7 +5,7 @@ import type { EngineError } from "@d-engine/core";
 import { releaseDeduped } from "./dedupe.js";
 import type { QueueReader } from "./draft.js";
 import { evictionFor } from "./eviction.js";
-import { orphanChildren, reportToParent } from "./family.js";
+import { discardUnlessRetained, orphanChildren, reportToParent } from "./family.js";
 import { type Departure, QueueChange } from "./queue-change.js";
 
 /** All that one transaction does to jobs. The end of a job may change others, in any queue. */
@@ -62,7 +62,7 @@ export class JobChanges implements CommitPart {
 
   /** None of this ends another job, so one pass is enough. */
   async #settleDepartures(): Promise<void> {
-    const reports = new Map<string, { store: QueueReader; children: Departure[] }>();
+    const reports = new Map<string, { ofChildren: QueueChange; children: Departure[] }>();
     for (const change of this.#queues.values()) {
       for (const departure of change.departures) {
         const { dedupe, brood, parent } = departure.record;
@@ -71,13 +71,18 @@ export class JobChanges implements CommitPart {
           this.orphaning.add(change.store.name);
         if (parent === undefined) continue;
         const step = JSON.stringify([parent.queue, parent.brood, parent.step]);
-        if (!reports.has(step))
-          reports.set(step, { store: change.store.sibling(parent.queue), children: [] });
+        if (!reports.has(step)) reports.set(step, { ofChildren: change, children: [] });
         reports.get(step)!.children.push(departure);
       }
     }
     // This comes last, because a parent that ends in the same transaction takes no result.
-    for (const { store, children } of reports.values())
-      await reportToParent(this.of(store), children);
+    for (const { ofChildren, children } of reports.values()) {
+      const ofParent = this.of(ofChildren.store.sibling(children[0]!.record.parent!.queue));
+      await reportToParent({ ofParent, ofChildren }, children);
+    }
+    for (const change of this.#queues.values()) {
+      if (change.removedChildren.length > 0)
+        await Promise.all(change.removedChildren.map((one) => discardUnlessRetained(change, one)));
+    }
   }
 }

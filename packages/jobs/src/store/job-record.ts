@@ -122,6 +122,8 @@ export interface Entry {
   readonly bytes: number;
   /** Set for a failed parent, whose suspended children must be removed with it. */
   readonly brood?: string | undefined;
+  /** Set for a failed child, whose parent may still need its journal. */
+  readonly mayBeRetained?: true | undefined;
 }
 
 /** The value of a ready or standby key: all that a claim needs to know. */

@@ -53,27 +53,30 @@ function cancelSome(
       const child = parse<OpenChild>(value);
       const change = changes.of(store.sibling(child.queue));
       draft.require({ key, modRevision });
-      draft.set(
-        textOf(key),
-        suspends ? JSON.stringify({ ...child, isSuspended: true }) : undefined,
-      );
-      const [job, isUndoing] = await Promise.all([
+      const [job, cancellation] = await Promise.all([
         change.load(child.id),
-        !suspends && change.value(change.store.keys.cancellation(child.id)),
+        change.value(change.store.keys.cancellation(child.id)),
       ]);
+      // A child that was canceled gracefully gets to undo its work.
+      const isUndoing = Boolean(job && cancellation && !job.claim?.entry.isCanceled);
+      if (!suspends) draft.delete(textOf(key));
+      else if (!child.hasEnded && !isUndoing)
+        draft.put(textOf(key), JSON.stringify({ ...child, isSuspended: true }));
       return { child, change, job, isUndoing };
     });
     for (const { child, change, job, isUndoing } of await Promise.all(loads)) {
-      if (job?.record.parent !== undefined && job.record.finishedAt === undefined) {
-        // A child that was canceled gracefully gets to undo its work.
-        if (!isUndoing || job.claim?.entry.isCanceled) await change.remove(job, { suspends });
-        else if (job.claim) change.markActive({ ...job, claim: job.claim }, { isOrphan: true });
+      if (!child.hasEnded && job?.record.parent && job.record.finishedAt === undefined) {
+        if (!isUndoing) await change.remove(job, { suspends });
+        else if (job.claim && !suspends)
+          change.markActive({ ...job, claim: job.claim }, { isOrphan: true });
       }
-      if (job !== undefined || suspends) continue;
-      change.draft.clear(change.store.keys.steps(child.id));
-      if (child.brood === undefined) continue;
-      markOrphans(change, child.brood, true);
-      changes.orphaning.add(child.queue);
+      if (suspends) continue;
+      if (job === undefined) {
+        change.draft.clear(change.store.keys.steps(child.id));
+        if (child.brood === undefined) continue;
+        markOrphans(change, child.brood, true);
+        changes.orphaning.add(child.queue);
+      } else if (child.hasEnded) change.draft.delete(change.store.keys.retained(child.id));
     }
     if (!more) draft.delete(marker);
     else if (suspends) {

@@ -57,6 +57,8 @@ export class QueueChange {
   /** Whether jobs that end an attempt drop their earlier failures, to save space. */
   forgetsFailures = false;
   readonly departures: Departure[] = [];
+  /** The removed children that had not completed. The commit decides whether their journals stay. */
+  readonly removedChildren: Departure[] = [];
   /** The new jobs. They get their places in the index when the transaction commits. */
   readonly added = new Map<string, JobRecord>();
   readonly #groups = new Map<string, GroupChange>();
@@ -449,7 +451,9 @@ export class QueueChange {
   #erase(id: string, record: JobRecord, isSuspended = false): void {
     if (isSuspended) this.departures.push({ id, record, isSuspended });
     else if (record.finishedAt === undefined) this.#depart(id, record);
-    this.#deleteKeys(id, record, isSuspended);
+    const mayBeRetained = record.parent !== undefined && record.state !== "completed";
+    if (mayBeRetained && !isSuspended) this.removedChildren.push({ id, record });
+    this.#deleteKeys(id, record, isSuspended || mayBeRetained);
   }
 
   #deleteKeys(id: string, record: JobRecord, keepsJournal = false): void {
@@ -476,8 +480,11 @@ export class QueueChange {
 
   #index(id: string, record: JobRecord, index: string, time: number): void {
     const key = indexFor(index, record.version) + sortable(time) + this.order();
-    const brood = record.state === "failed" ? record.brood : undefined;
-    const entry: Entry = { id, bytes: record.bytes + (record.result?.length ?? 0), brood };
+    const bytes = record.bytes + (record.result?.length ?? 0);
+    const entry: Entry =
+      record.state === "failed"
+        ? { id, bytes, brood: record.brood, mayBeRetained: record.parent && true }
+        : { id, bytes };
     this.draft.put(key, JSON.stringify(entry));
     this.#write(id, record, key);
   }

@@ -17,6 +17,7 @@
  *   step/ID/…                  the job's journal; see journal-entry.ts
  *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
  *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
+ *   child/BROOD/~ID            a child whose journal outlasts it; see retained-journals.ts
  *   orphans/BROOD              children that are to be canceled
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  ten minutes of figures; see history/stored-history.ts
@@ -32,7 +33,6 @@
  *
  * Workers watch only `live/`. Counts come from the store's counting tree, so no key is a counter.
  */
-import type { KeySelection } from "@d-engine/client";
 import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
 import { PRIORITY_MAX } from "../api/argument-checks.js";
 import type { JobState } from "../api/job-types.js";
@@ -165,10 +165,13 @@ export class QueueKeys {
     return `${this.prefix}child/${brood}/${step === undefined ? "" : delimited(step)}`;
   }
 
-  /** All keys of a finished job, apart from its entry in the index. */
-  ofFinished(id: string, isExtended: boolean): KeySelection[] {
-    const keys = [this.job(id), this.data(id)];
-    return isExtended ? [...keys, this.progress(id), { prefix: this.steps(id) }] : keys;
+  /** A child that has ended, but whose journal is retained. It sorts after the unfinished ones. */
+  endedChild(brood: string, id: string): string {
+    return `${this.children(brood)}~${id}`;
+  }
+
+  retained(id: string): string {
+    return `${this.steps(id)}retained`;
   }
 
   /** The prefix of the ready jobs with this priority and version. */

@@ -95,8 +95,10 @@ export async function readChildren(
   // A child moves from the first range to the second, so this order misses none.
   if (brood !== undefined) {
     await forEach(store, spanOf(keys.children(brood, only)), (key, { value }) => {
+      const child = parse<OpenChild>(value);
+      if (child.hasEnded) return;
       const { children, index } = placeOf(key);
-      children.open.set(index, parse<OpenChild>(value));
+      children.open.set(index, child);
     });
   }
   await forEach(store, spanOf(keys.results(id, only)), (key, { value, modRevision: revision }) => {

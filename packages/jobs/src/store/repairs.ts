@@ -88,7 +88,14 @@ export async function deleteQueue(bulk: Bulk): Promise<void> {
     for (const state of ["active", "delayed", "waiting", "completed", "failed"] as const)
       await removeAll(bulk, state);
   }
-  await bulk.commit(({ store: { keys }, draft }) => {
+  await bulk.commit(async ({ store, draft }) => {
+    const { keys } = store;
+    // Parents in other queues may retain journals here.
+    const records = { prefix: keys.job("") };
+    if ((await store.read(records, { countOnly: true })).count === 0) {
+      draft.require({ key: records, count: 0 });
+      draft.clear(`${keys.prefix}step/`);
+    }
     for (const key of [keys.config, keys.wake, keys.delay, keys.cancel, keys.orphaned])
       draft.delete(key);
     draft.clear(keys.unique(""));

@@ -33,6 +33,11 @@ export async function planRewind(
     (call) => call.name === job.record.failedStep && (hasFailed(call) || hasFailedChild(call)),
   );
   const undoing = culprit && calls.find((call) => mayUndo(call, culprit));
+  // Only a child that is added again has another state.
+  if (job.record.state !== "failed") {
+    const step = undoing ?? calls.find((call) => followsCancellation(call, calls));
+    if (step !== undefined) return refuseRemoved(job.id, step);
+  }
   const names = [fromStep ?? []].flat();
   const named = calls.filter(({ name }) => names.includes(name));
   const refusal =
@@ -93,10 +98,21 @@ function withLaterCalls(named: readonly PastCall[], calls: readonly PastCall[]):
 
 /** Programs of 0.4.0 retry a parent whatever it did after a child had failed. Their steps have no `attempts`. */
 function mayUndo(call: PastCall, failed: PastCall): boolean {
-  const hasEffects = ["step", "failure", "children"].includes(call.kind);
   return (
-    (failed.kind === "children" ? call.entry.mayUndo === true : hasEffects) && isLater(call, failed)
+    (failed.kind === "children" ? call.entry.mayUndo === true : hasEffects(call)) &&
+    isLater(call, failed)
   );
+}
+
+function followsCancellation(call: PastCall, calls: readonly PastCall[]): boolean {
+  return (
+    hasEffects(call) &&
+    calls.some((other) => other.entry.threw === "cancellation" && isLater(call, other))
+  );
+}
+
+function hasEffects({ kind }: PastCall): boolean {
+  return kind === "step" || kind === "failure" || kind === "children";
 }
 
 /** Whether the handler made `call` after it had got the outcome of `first`. */
@@ -130,6 +146,14 @@ function refuseUndone(id: string, failed: PastCall, next: PastCall): EngineError
     "INVALID_REQUEST",
     `retry: job ${JSON.stringify(id)} ran step ${JSON.stringify(next.name)} after step ${JSON.stringify(failed.name)} ` +
       "had failed, which may have undone earlier steps; choose the step to start from with fromStep or --from-step",
+  );
+}
+
+function refuseRemoved(id: string, undoing: PastCall): EngineError {
+  return new EngineError(
+    "INVALID_REQUEST",
+    `retry: job ${JSON.stringify(id)} was removed after step ${JSON.stringify(undoing.name)}, which may have undone ` +
+      "earlier steps; add a new job for its work, or retry the parent from a step before its children",
   );
 }
 

@@ -21,6 +21,7 @@ import type { QueueConfig } from "../store/queue-config.js";
 import { spanOf, twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type IndexEntry, readIndex } from "../store/read-index.js";
+import { removalOf } from "../store/retained-journals.js";
 import { Chore } from "./chore.js";
 
 /** An attempt whose worker has disappeared. */
@@ -294,13 +295,13 @@ export class Maintenance {
         { key: span, modRevision: { less: revision + 1 } },
       );
     }
-    for (const entry of entries)
-      for (const one of keys.ofFinished(store.idOf(entry), entry.isInTwin))
-        steps.push({ kind: "delete", keys: one });
-    const broods = entries.flatMap(({ value }) => parse<Entry>(value).brood ?? []);
-    for (const brood of broods)
-      steps.push({ kind: "put", key: keys.orphans + brood, value: "true" });
-    if (broods.length > 0) {
+    let hasChildren = false;
+    for (const indexed of entries) {
+      const entry = parse<Entry>(indexed.value);
+      steps.push(...removalOf(keys, entry, indexed.isInTwin));
+      hasChildren ||= entry.brood !== undefined;
+    }
+    if (hasChildren) {
       steps.push({ kind: "put", key: keys.orphaned, value: "" });
       unchanged.push(usingReserve(keys.prefix));
     }

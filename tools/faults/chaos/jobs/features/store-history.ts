@@ -114,7 +114,9 @@ function applyTo(life: Life, part: string, { revision, value }: StoreChange): vo
     const record = parsed as JobRecord | undefined;
     const wasFinished = isFinished(life.record);
     if (isFinished(record) || (!record && !wasFinished)) life.ends.push({ revision, record });
-    else if (record && wasFinished) life.revivals.push(revision);
+    // A retry of its parent adds a removed child again.
+    else if (record && (wasFinished || (!life.record && life.ends.length > 0)))
+      life.revivals.push(revision);
     life.record = record;
   } else {
     const last = life.claims.at(-1);
