@@ -2,6 +2,7 @@ import { defineConfig } from "vitest/config";
 import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.js";
 import { failedTests } from "./tools/checks/failed-tests.js";
 import { LongestFirst } from "./tools/checks/longest-first.js";
+import { RESTING_FILES } from "./tools/checks/taking-turns.js";
 
 // Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
@@ -148,7 +149,7 @@ export default defineConfig(({ mode }) => ({
           ...shared,
           name,
           include,
-          exclude,
+          exclude: [...exclude, ...RESTING_FILES],
           maxWorkers: workers[name] ?? 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name.startsWith("faults") ? 2 : 3,

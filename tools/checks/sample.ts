@@ -1,7 +1,7 @@
 import { isBeforeRelease } from "./before-release.js";
 import { seed } from "./seed.js";
 
-const runsAll = isBeforeRelease || process.env.CI === undefined;
+export const runsAll = isBeforeRelease || process.env.CI === undefined;
 
 /**
  * Returns the variants of a slow test that this run covers. CI runs one in `oneIn`, chosen by the

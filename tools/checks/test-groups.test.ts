@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { LONG_FILES } from "./longest-first.js";
+import { TURNS } from "./taking-turns.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -9,8 +10,10 @@ const root = join(import.meta.dirname, "..", "..");
 /** Maps each test file to the vitest projects that include it. */
 function groupsOfFiles(): Map<string, string[]> {
   const vitest = join(root, "node_modules/vitest/vitest.mjs");
-  // The nested vitest must not inherit this worker's variables.
-  const env = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV)/.test(name));
+  // The nested vitest must not inherit this worker's variables, or leave files out as CI does.
+  const env = Object.entries(process.env).filter(
+    ([name]) => !/^(?:VITEST|NODE_ENV|CI$)/.test(name),
+  );
   const { stdout } = spawnSync(process.execPath, [vitest, "list", "--filesOnly", "--json"], {
     cwd: root,
     env: Object.fromEntries(env),
@@ -43,6 +46,11 @@ it("every test file belongs to exactly one group, and every group to exactly one
 
 it("starts only existing files first", () => {
   expect(listPaths()).toEqual(expect.arrayContaining(LONG_FILES));
+});
+
+it("lets only existing files take turns, each in one pair", () => {
+  const files: string[] = TURNS.flat();
+  expect(listPaths().filter((path) => files.includes(path))).toEqual(files.sort());
 });
 
 it("CI runs every test command", () => {

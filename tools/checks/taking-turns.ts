@@ -1,0 +1,45 @@
+import { runsAll } from "./sample.js";
+import { seed } from "./seed.js";
+
+/** Pairs of slow test files of about the same length. A CI run takes one of each pair. */
+export const TURNS = [
+  [
+    "packages/d-engine/test/lost-directory.test.ts",
+    "packages/d-engine/test/directory-deleted.test.ts",
+  ],
+  [
+    "packages/d-engine/test/transport-limits.test.ts",
+    "packages/d-engine/test/membership-process.test.ts",
+  ],
+  ["packages/d-engine/test/queue-pages.test.ts", "packages/d-engine/test/console.test.ts"],
+  [
+    "packages/d-engine/test/console-page.test.ts",
+    "packages/d-engine/test/console-handler-page.test.ts",
+  ],
+  ["packages/d-engine/test/cli/held-process.test.ts", "packages/d-engine/test/cli/process.test.ts"],
+  [
+    "packages/d-engine/test/directory-console.test.ts",
+    "packages/d-engine/test/directory-tools.test.ts",
+  ],
+  ["packages/d-engine/test/member-limits.test.ts", "packages/d-engine/test/moved-members.test.ts"],
+  ["packages/d-engine/test/cli/listings.test.ts", "tools/build/npm-start.test.ts"],
+  ["tools/checks/interop/proxies.test.ts", "tools/checks/interop/python.test.ts"],
+  ["examples/uploads.test.ts", "examples/coordination.test.ts"],
+  ["examples/bank.test.ts", "examples/expand.test.ts"],
+  ["examples/simulated-test/lock.test.ts", "tools/checks/packages/memory-limit.test.ts"],
+  ["tools/faults/fuzz/hostile/rpcs.test.ts", "tools/faults/fuzz/live/fuzz-node.test.ts"],
+  [
+    "tools/faults/chaos/ownership/ownership.test.ts",
+    "tools/faults/chaos/scenarios/backups.test.ts",
+  ],
+  [
+    "tools/faults/chaos/scenarios/minority-leader.test.ts",
+    "tools/faults/chaos/scenarios/topologies.test.ts",
+  ],
+] as const;
+
+/** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
+const turn = Math.floor(seed / 1_000) % 2;
+
+/** The files that this run leaves to another. A release and a run outside CI leave none. */
+export const RESTING_FILES: string[] = runsAll ? [] : TURNS.map((pair) => pair[turn]!);
