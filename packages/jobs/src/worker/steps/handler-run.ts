@@ -225,9 +225,10 @@ export class HandlerRun {
     this.order.onDelivered(call);
     this.check?.onDelivered();
     this.lastDelivered = call;
+    // The handler undoes its work after a cancellation too.
+    if (call.entry.threw !== undefined) this.#followsFailure = true;
     if (call.entry.threw === "failure") {
       this.lastFailed = call;
-      this.#followsFailure = true;
       this.hasFinalFailure ||= isFinalFailure(call);
     }
     this.#isReacting = true;
