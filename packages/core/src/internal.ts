@@ -1,5 +1,6 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export { BusyMap } from "./busy-map.js";
+export { isResourceShortage } from "./errno.js";
 export { getUint32, putUint32 } from "./little-endian.js";
 export {
   type ChangedPages,

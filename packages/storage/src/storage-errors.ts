@@ -1,19 +1,12 @@
 import { EngineError, errnoOf, InvariantViolation } from "@d-engine/core";
+import { isResourceShortage } from "@d-engine/core/internal";
 
-export { errnoOf };
+export { errnoOf, isResourceShortage };
 
 /** Whether an operation failed because the disk is full, which may be temporary. */
 export function isNoSpace(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "ENOSPC" || errno === "EDQUOT";
-}
-
-/**
- * Whether the process or the system is out of descriptors or memory, which is usually temporary.
- */
-export function isResourceShortage(error: unknown): boolean {
-  const errno = errnoOf(error);
-  return errno === "EMFILE" || errno === "ENFILE" || errno === "ENOMEM";
 }
 
 /** Whether a path, or one of its parent directories, does not exist. */

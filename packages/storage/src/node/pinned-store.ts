@@ -81,7 +81,7 @@ export class PinnedStore {
     try {
       return this.#open();
     } catch (error) {
-      throw isResourceShortage((error as Error).cause) ? error : this.#lost();
+      throw isResourceShortage(error) ? error : this.#lost();
     }
   }
 

@@ -112,6 +112,7 @@ export class FilePageStore implements PageStore {
     invariant(root !== undefined, "there is no checkpoint to open");
     const content = this.#content ?? (await readRoot(this.#context, root)).content;
     this.#content = undefined;
+    await this.#openFiles();
     return asSnapshot(this.#rootPath, root.lastIncluded, content);
   }
 
@@ -120,7 +121,10 @@ export class FilePageStore implements PageStore {
     this.#writing.add(file);
     return new PageWriter(this.#context, file, {
       prepare: () => this.#makeDirectory(),
-      committed: (bytes) => this.#files.set(file, bytes),
+      committed: (bytes) => {
+        if (!this.#isClosed) this.#reader.openAhead([file]);
+        this.#files.set(file, bytes);
+      },
       closed: async (isCommitted) => {
         this.#writing.delete(file);
         if (!isCommitted) await this.#remove(pagesName(file));
@@ -171,6 +175,7 @@ export class FilePageStore implements PageStore {
       this.#reader.forget(file);
       this.#leftovers.add(pagesName(file));
     }
+    await this.#openFiles();
     for (const name of [...this.#leftovers]) await this.#remove(name);
   }
 
@@ -187,6 +192,12 @@ export class FilePageStore implements PageStore {
   close(): void {
     this.#isClosed = true;
     this.#reader.close();
+  }
+
+  #openFiles(): Promise<void> {
+    return naming("opening the files in", this.#context.directory, async () => {
+      if (!this.#isClosed) this.#reader.openAhead(this.#files.keys());
+    });
   }
 
   #unused(isNeeded: (file: number) => boolean): readonly number[] {

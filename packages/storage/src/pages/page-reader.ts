@@ -37,6 +37,19 @@ export class PageReader {
     throw pathDamage(this.pathOf(number), `it ends before byte ${offset + target.length}`);
   }
 
+  /**
+   * Opens files before they are read, as far as the limit allows. A read cannot wait, so it would stop
+   * the node if the process were out of descriptors by then (rule: pages-stay-open).
+   */
+  openAhead(numbers: Iterable<number>): void {
+    for (const number of numbers) {
+      if (this.#open.size >= OPEN_FILES_MAX) return;
+      if (this.#open.has(number)) continue;
+      const file = this.#context.fileSystem.openBlocking?.(this.pathOf(number));
+      if (file !== undefined) this.#open.set(number, file);
+    }
+  }
+
   /** Closes a file. Windows cannot delete one that is open. */
   forget(number: number): void {
     const file = this.#open.get(number);

@@ -8,6 +8,7 @@ import { pagesName } from "./page-names.js";
 export interface PageWriterEvents {
   /** Called before the file is created. */
   prepare(): Promise<void>;
+  /** If this throws, the commit fails. */
   committed(bytes: number): void;
   /** Called once, when the writer is closed. */
   closed(isCommitted: boolean): Promise<void>;
@@ -54,8 +55,8 @@ export class PageWriter implements PageFileWriter {
       await this.#syncing;
       await this.#handle.sync();
       await fileSystem.syncDirectory(directory);
-      this.#isCommitted = true;
       this.#events.committed(this.#bytes);
+      this.#isCommitted = true;
     });
   }
 

@@ -12,6 +12,7 @@ import {
   type StateRestoration,
   type Term,
 } from "@d-engine/core";
+import { isResourceShortage } from "@d-engine/core/internal";
 import type { Spiller } from "../checkpoints/flush-pages.js";
 import type { Counters } from "../metrics/metrics.js";
 import { chunkCount, equalBytes } from "./chunk-window.js";
@@ -216,8 +217,8 @@ export class IncomingSnapshot {
       }
     } catch (error) {
       if (this.#ended) return;
-      // The snapshot is intact, so building can be tried again once there is space for the pages.
-      if (isEngineError(error, "DISK_FULL")) throw error;
+      // The snapshot is intact, so building can be tried again once the shortage is over.
+      if (isEngineError(error, "DISK_FULL") || isResourceShortage(error)) throw error;
       this.#events.broken(error instanceof Error ? error : new Error(String(error)));
     }
   }

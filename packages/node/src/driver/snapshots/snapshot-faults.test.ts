@@ -87,6 +87,21 @@ describe("receiving a snapshot", () => {
     expect(node.driver.failure).toBe(broken);
   });
 
+  it("tries again if there is no descriptor to open the received snapshot", async () => {
+    const cluster = await SnapshotCluster.start();
+    const lagging = followerOf(cluster);
+    await cluster.leaveBehind(lagging);
+    const { snapshots } = cluster.storage(lagging);
+    const { open } = snapshots;
+    snapshots.open = () => {
+      snapshots.open = open;
+      return Promise.reject(new Error("opening failed", { cause: { code: "EMFILE" } }));
+    };
+    cluster.network.heal(lagging);
+    expect(await cluster.agreed()).toBe(true);
+    expect(cluster.node(lagging).node.driver.metrics().snapshotReceiptFailures).toBe(1);
+  });
+
   it("logs one error and keeps running if the state machine cannot restore snapshots", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
