@@ -11,6 +11,7 @@ import {
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
+import { recoverState } from "./recovery/recovery.js";
 import { ManualStorage } from "./testing/manual-storage.js";
 import { startKvNode } from "./testing/start-kv-node.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
@@ -58,6 +59,36 @@ async function diskWith(changes: readonly MembershipChange[], committed: number)
 const ids = ({ members }: MembershipConfiguration) => members.map(({ id }) => id);
 
 describe("recover", () => {
+  it.each([
+    { name: "an idle process", waitMs: 0, yields: 40 },
+    { name: "a busy process", waitMs: 50, yields: 10 },
+    { name: "a blocked process", waitMs: 5_000, yields: 6 },
+  ])("yields $yields times in a replay of 640 ms in $name", async ({ waitMs, yields }) => {
+    const entries = Array.from({ length: 641 }, (_, at) => ({
+      index: at + 1,
+      term: 1,
+      payload: { kind: "noop" },
+    }));
+    const recovered = { base: LOG_ORIGIN, last: entries.at(-1), commitIndex: entries.length };
+    const log = { recovered, read: async () => entries };
+    const storage = {
+      log,
+      snapshots: {},
+      identity: { bootstrap: { logId: LOG_ORIGIN, members: [] } },
+    };
+    const stateMachine = new KvStateMachine();
+    let count = 0;
+    const clock = {
+      nowMs: () => stateMachine.lastApplied + count * waitMs,
+      defer(resume: () => void) {
+        count += 1;
+        resume();
+      },
+    };
+    await recoverState({ storage, stateMachine, clock } as never);
+    expect(count).toBe(yields);
+  });
+
   it("applies committed membership changes and passes the uncommitted ones to the Raft core", async () => {
     const disk = await diskWith([add(2), add(3)], 1);
     const { node } = await startKvNode(disk);

@@ -101,6 +101,8 @@ export async function recoverState<Result>(setup: RecoverySetup<Result>): Promis
 
 /** Interval between yields during replay, so that status requests are served during startup. */
 const turnMsMax = 10;
+/** In a busy process, a replay runs for as long as it has had to wait, up to this limit. */
+const busyTurnMsMax = 100;
 const entriesPerClockCheck = 16;
 
 async function replay<Result>(
@@ -116,8 +118,15 @@ async function replay<Result>(
   const total = commitIndex - base;
   let reportedMs = clock.nowMs();
   const isFull = (): boolean => paged !== undefined && spiller?.isDue(paged) === true;
-  const turn = (): Promise<void> =>
-    isFull() ? spiller!.spill(paged!) : new Promise((resolve) => clock.defer(resolve));
+  let owedUntilMs = 0;
+  const turn = async (): Promise<void> => {
+    if (isFull()) return await spiller!.spill(paged!);
+    const fromMs = clock.nowMs();
+    if (fromMs < owedUntilMs) return;
+    await new Promise<void>((resolve) => clock.defer(resolve));
+    const nowMs = clock.nowMs();
+    owedUntilMs = nowMs + Math.min(nowMs - fromMs, busyTurnMsMax);
+  };
   await forEachChunk(setup, base, commitIndex, async (entries) => {
     const startMs = clock.nowMs();
     let turnMs = startMs;
