@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { Lease } from "@d-engine/client";
 import type { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError, type Logger, silentLogger, sleep } from "@d-engine/core";
+import { isResourceShortage } from "@d-engine/core/internal";
 import {
   type GuestLink,
   guardedLogger,
@@ -26,6 +27,7 @@ import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
 import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
+import { NewHost } from "./new-host.js";
 import {
   frozenMs,
   hiddenHostError,
@@ -53,12 +55,13 @@ const hiddenHostRetryMs = 100;
 const takeoverStaggerMs = 25;
 /** Delays a CLI command's takeover so that regular engines get to take over first. */
 const temporaryDelayMs = 300;
+/** The last host releases its ports only after the directory, so a successor tries this often. */
+const bindAttemptsMax = 10;
 /** Errors that a retry cannot fix. */
 const permanent: ReadonlySet<string> = new Set([
   "DATA_CORRUPTION",
   "DATA_DIR_LOST",
   "INVALID_REQUEST",
-  "INVALID_ADDRESS",
   "STORAGE_PERMISSION_DENIED",
 ]);
 
@@ -85,6 +88,7 @@ export class HostElection implements SharedSurroundings {
   readonly #closing = new AbortController();
   readonly #failure = new EngineFailure();
   readonly #keepAlive: ProcessRef;
+  readonly #newHost: NewHost;
   readonly #served: Promise<void>;
   #onServed: (() => void) | undefined;
   #onNotServed: ((error: unknown) => void) | undefined;
@@ -99,6 +103,7 @@ export class HostElection implements SharedSurroundings {
   #lastHost: NamedProcess | undefined;
   /** Why this process's last attempt to host or to join failed, unless a host has served since. */
   #lastError: unknown;
+  #failedBinds = 0;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
   /** The connection that all clients share, opened for the first one or by `prepare`. */
@@ -109,6 +114,7 @@ export class HostElection implements SharedSurroundings {
     this.#config = config;
     this.#deps = deps;
     this.#keepAlive = new ProcessRef(deps.clock);
+    this.#newHost = new NewHost(this.host, deps.clock);
     this.exactlyOnce = config.exactlyOnce ?? true;
     this.#joined = new JoinedDirectory(resolve(config.dataDir), deps, (error) => this.#stop(error));
     this.#served = new Promise((resolve, reject) => {
@@ -226,6 +232,10 @@ export class HostElection implements SharedSurroundings {
     void this.takeover?.doubt();
   }
 
+  responded(): Promise<void> | undefined {
+    return this.#newHost.responded();
+  }
+
   /** Checks now whether the directory or its store is gone, and stops if so. */
   isLost(): boolean {
     return this.#joined.isLost();
@@ -245,10 +255,16 @@ export class HostElection implements SharedSurroundings {
       } catch (thrown) {
         if (this.isLost() || this.isClosed) return;
         const error = errnoOf(thrown) ? storageError("sharing", this.#joined.path, thrown) : thrown;
-        if (!this.#hasServed || (isEngineError(thrown) && permanent.has(thrown.code))) throw error;
+        if (!this.#hasServed || this.#isPermanent(thrown)) throw error;
         await this.#retryAfter(error);
       }
     }
+  }
+
+  #isPermanent(error: unknown): boolean {
+    if (!isEngineError(error) || isResourceShortage(error)) return false;
+    if (error.code === "INVALID_ADDRESS") return ++this.#failedBinds >= bindAttemptsMax;
+    return permanent.has(error.code);
   }
 
   async #retryAfter(error: unknown): Promise<void> {
@@ -365,7 +381,10 @@ export class HostElection implements SharedSurroundings {
     const exit = awaitHolderExit(directory.lockDirectory, visit.signal, directory.system);
     // A process that has been served keeps waiting for a successor that is frozen.
     const onFrozen = this.#hasServed ? (line: string) => this.logger.warn(line) : undefined;
-    const reached = reachHost(directory, dataDir, visit.signal, onFrozen).then((holder) => {
+    const reached = reachHost(directory, dataDir, visit.signal, {
+      onFrozen,
+      newHost: this.#newHost,
+    }).then((holder) => {
       if (visit.signal.aborted) return;
       this.#connection?.client.prepare();
       this.#startServing(directory, holder);
@@ -416,6 +435,7 @@ export class HostElection implements SharedSurroundings {
     this.#joined.introduce(this.#mayHost);
     this.#lastHost = host;
     this.#lastError = undefined;
+    this.#failedBinds = 0;
     this.#hiddenSinceMs = undefined;
     if (!this.#hasServed) {
       const [{ dataDir }, { signal }] = [this.#config, this.#closing];
@@ -448,9 +468,18 @@ export class HostElection implements SharedSurroundings {
     await this.#joined.close();
   }
 
-  #pause(delayMs: number): Promise<void> {
-    const { signal } = this.#closing;
-    // Closing ends the wait early; callers check for that.
-    return sleep(this.#deps.clock, delayMs, { signal, ref: false }).catch(() => undefined);
+  /** Ends early if a new host responds, or on close. Callers check for the latter. */
+  async #pause(delayMs: number): Promise<void> {
+    if (this.isClosed) return;
+    const pause = new AbortController();
+    const waitMs = this.#newHost.isAwaited ? Math.min(delayMs, takeoverStaggerMs) : delayMs;
+    const end = (): void => pause.abort();
+    this.#closing.signal.addEventListener("abort", end);
+    const forget = this.#newHost.onResponse(end);
+    await sleep(this.#deps.clock, waitMs, { signal: pause.signal, ref: false }).catch(
+      () => undefined,
+    );
+    forget();
+    this.#closing.signal.removeEventListener("abort", end);
   }
 }

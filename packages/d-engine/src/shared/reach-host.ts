@@ -2,6 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { thisPlatform } from "@d-engine/platform";
 import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
+import type { NewHost } from "./new-host.js";
 import { unresponsiveHostMessage } from "./silent-host.js";
 
 /** A host with no heartbeat for this long is considered suspended or blocked. */
@@ -9,6 +10,11 @@ export const frozenMs = 10_000;
 /** How long to wait for a host that writes no holder record, such as version 0.1.0. */
 const unknownMs = 30_000;
 const askMs = 1_000;
+
+interface ReachOptions {
+  readonly onFrozen?: ((message: string) => void) | undefined;
+  readonly newHost?: NewHost;
+}
 
 /**
  * Waits until the host responds, and returns its holder record, if any. `dataDir` is only for
@@ -20,11 +26,12 @@ export async function reachHost(
   directory: GuestDirectory,
   dataDir: string,
   signal: AbortSignal,
-  onFrozen?: (message: string) => void,
+  { onFrozen, newHost }: ReachOptions = {},
 ): Promise<LockHolder | undefined> {
   const { lockDirectory, system, link } = directory;
   const client = link.client(askMs);
   const sinceMs = system.clock.nowMs();
+  const forget = newHost?.onResponse(() => client.retryNow());
   try {
     for (let isReported = false; ; ) {
       const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
@@ -47,6 +54,7 @@ export async function reachHost(
       isReported = true;
     }
   } finally {
+    forget?.();
     await client.close();
   }
 }

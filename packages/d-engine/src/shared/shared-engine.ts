@@ -152,7 +152,7 @@ export class SharedEngine extends EngineProxy implements Engine {
 
   /**
    * The process that currently hosts the engine, or `undefined` if there is none. After a takeover,
-   * the new host may answer calls a moment before it appears here. Use `hostChanges` to wait for it.
+   * it names the new host as soon as that has served a client's read or write.
    */
   get host(): HostInfo | undefined {
     return this.#election.host.current;

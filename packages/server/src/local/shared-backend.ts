@@ -49,6 +49,8 @@ export interface SharedSurroundings {
   granted?(lease: Lease): void;
   /** Called when a request has waited unusually long for the host process. */
   doubt?(): void;
+  /** Called with each result from the socket. The result waits for the returned promise. @internal */
+  responded?(): Promise<void> | undefined;
 }
 
 /**
@@ -216,8 +218,8 @@ export class SharedBackend implements Backend {
     return attempted(elsewhere).then(
       (result) => {
         if (group !== undefined) slowCalls.leave(group);
-        this.calls.leave();
-        return result;
+        const named = this.#engine.responded?.();
+        return named?.then(() => this.#onResult(result)) ?? this.#onResult(result);
       },
       (error: unknown) => {
         if (group !== undefined) slowCalls.leave(group);
