@@ -36,7 +36,7 @@ const phaseByFile: readonly (readonly [RegExp, Phase])[] = [
   [/\/core\/dist\//, "core: step"],
   [/\/kv\/dist\//, "apply to the store"],
   [/\/sorted-btree\//, "apply to the store"],
-  [/\/storage\/dist\/node\//, "log: hand over to write"],
+  [/\/(storage\/dist\/node|platform\/dist\/threads)\//, "log: hand over to write"],
   [/\/storage\/dist\//, "log: encode, checksum"],
   [/\/node\/dist\/driver\/(?:apply-pipeline|waiter|metrics\/latenc)/, "reply"],
   [/\/node\/dist\/(?:driver|members)\//, "intake: queues, mailbox"],

@@ -1,33 +1,23 @@
-import fs from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
-
-type Callback = (...result: unknown[]) => void;
-type Write = (...args: unknown[]) => void;
+import { descriptors } from "@d-engine/platform/internal";
 
 /**
- * Times every asynchronous `fs.write` in this process during `run`. The log uses synchronous I/O
- * flags, so a completed write is durable.
+ * Times every write to a log in this process during `run`. The log uses synchronous I/O flags, so a
+ * completed write is durable.
  */
 export async function timeWrites<T>(
   run: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly millis: readonly number[] }> {
-  const original = fs.write;
-  const write = original as unknown as Write;
+  const { write } = descriptors;
   const millis: number[] = [];
-  const timed: Write = (...args) => {
-    const done = args.pop() as Callback;
+  descriptors.write = async (fd, source, position, priority) => {
     const beganMs = performance.now();
-    write(...args, (...result: unknown[]) => {
-      millis.push(performance.now() - beganMs);
-      done(...result);
-    });
+    const count = await write(fd, source, position, priority);
+    if (priority === "log") millis.push(performance.now() - beganMs);
+    return count;
   };
-  fs.write = timed as unknown as typeof fs.write;
-  syncBuiltinESMExports();
   try {
     return { result: await run(), millis };
   } finally {
-    fs.write = original;
-    syncBuiltinESMExports();
+    descriptors.write = write;
   }
 }

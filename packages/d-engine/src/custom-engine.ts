@@ -9,6 +9,7 @@ import {
   READ_CHECKS,
 } from "@d-engine/client/internal";
 import type { NodeIdentity, StateMachine, StorageEngine } from "@d-engine/core";
+import { whileStarting } from "@d-engine/platform/internal";
 import {
   type Driver,
   type DriverMetrics,
@@ -58,7 +59,7 @@ export class CustomEngine<Result> extends EngineHandle {
 
   /** Equivalent to `EmbeddedEngine.startCustom`. */
   static start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {
-    return new ProcessRef().during(CustomEngine.#start(parts));
+    return new ProcessRef().during(whileStarting(() => CustomEngine.#start(parts)));
   }
 
   static async #start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {

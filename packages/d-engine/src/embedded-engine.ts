@@ -3,6 +3,7 @@ import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
 import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
 import { TestDate } from "@d-engine/coordination/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
+import { whileStarting } from "@d-engine/platform/internal";
 import {
   type AdminServer,
   type DriverMetrics,
@@ -154,7 +155,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   ): Promise<EmbeddedEngine> {
     const start = async () =>
       await EmbeddedEngine.#start(startConfigOf<EngineConfig>(config, settings));
-    return traced(new ProcessRef().during(start()));
+    return traced(new ProcessRef().during(whileStarting(start)));
   }
 
   /**

@@ -51,8 +51,15 @@ function slowDown(isOn) {
 
 /** Makes the creation of page files hang, so that the next host has to replay the whole log. */
 function blockCheckpoints() {
-  const { open } = fs;
-  fs.open = (path, ...rest) => String(path).endsWith(".pages") || open(path, ...rest);
+  const isPages = (path) => String(path).endsWith(".pages");
+  // The engine opens a file itself until its thread runs.
+  const { openSync } = fs;
+  fs.openSync = (path, ...rest) =>
+    isPages(path) ? new Promise(() => undefined) : openSync(path, ...rest);
+  const { postMessage } = MessagePort.prototype;
+  MessagePort.prototype.postMessage = function (request, ...rest) {
+    if (!isPages(request?.args?.[0])) postMessage.call(this, request, ...rest);
+  };
 }
 
 async function run() {

@@ -1,8 +1,8 @@
 import fs from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isLinux, skipAllIf } from "../../../tools/checks/platforms/skips.js";
 import { type KernelLock, platformNamed } from "../src/index.js";
+import { descriptors } from "../src/threads/files.js";
 import { scratch } from "./scratch.js";
 
 const O_EXLOCK = 0x20;
@@ -12,24 +12,20 @@ function lock(path: string) {
   return platformNamed("darwin").lock({ lockDirectory: `${path}/lock`, directory });
 }
 
-/** Makes `fs.open` honor `O_EXLOCK` as macOS does. Returns the descriptors that it has opened. */
+/** Makes `open` honor `O_EXLOCK` as macOS does. Returns the descriptors that it has opened. */
 function honorExlock(): readonly number[] {
   const opened: number[] = [];
   const isOpen = (fd: number) => fs.existsSync(`/proc/self/fd/${fd}`);
-  const open = (path: string, flags: number, done: (error: Error | null, fd?: number) => void) => {
+  const open = async (path: string, flags: number) => {
     expect(flags & O_EXLOCK).toBe(O_EXLOCK);
     // Without O_NONBLOCK, macOS would wait for the holder.
     expect(flags & fs.constants.O_NONBLOCK).not.toBe(0);
-    if (opened.some(isOpen)) return done(Object.assign(new Error("EAGAIN"), { code: "EAGAIN" }));
+    if (opened.some(isOpen)) throw Object.assign(new Error("EAGAIN"), { code: "EAGAIN" });
     opened.push(fs.openSync(path, "r"));
-    done(null, opened.at(-1));
+    return opened.at(-1);
   };
-  const spy = vi.spyOn(fs, "open").mockImplementation(open as never);
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    spy.mockRestore();
-    syncBuiltinESMExports();
-  });
+  const spy = vi.spyOn(descriptors, "open").mockImplementation(open as never);
+  onTestFinished(() => spy.mockRestore());
   return opened;
 }
 

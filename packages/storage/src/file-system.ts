@@ -53,6 +53,8 @@ export interface OpenFileOptions {
   readonly access: "read" | "readWrite" | "create";
   /** Whether each write is durable when its promise resolves. */
   readonly durable: boolean;
+  /** Whether a start goes on without waiting for the writes to this file. @internal */
+  readonly isBackground?: boolean;
 }
 
 export interface FileHandle {

@@ -1,6 +1,6 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it, onTestFinished } from "vitest";
@@ -10,6 +10,23 @@ import { copyPackageTo, expectReadmeToWork } from "./readme-programs.js";
 import { isLinux } from "./skips.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
+
+/** The README's programs are over before a thread starts. This one writes once a thread has run. */
+const withThreads = `
+  import { existsSync } from "node:fs";
+  import { SharedEngine } from "d-engine";
+  import { queue } from "d-engine/jobs";
+  const engine = await SharedEngine.start("threads");
+  const jobs = queue(engine.client(), "jobs");
+  jobs.work(() => {
+    const never = new Int32Array(new SharedArrayBuffer(4));
+    while (!existsSync("threads/lock/busy")) Atomics.wait(never, 0, 0, 50);
+    return "stored";
+  });
+  const result = await jobs.result((await jobs.add({})).id);
+  await engine.auth.addUser("root", { password: "secret" });
+  await engine.close();
+  console.log(result);`;
 
 it.for(
   sample([
@@ -40,5 +57,8 @@ it.for(
       }
       return program;
     });
+    writeFileSync(join(project, "threads.mjs"), withThreads);
+    const options = { cwd: project, env, encoding: "utf8", timeout: 60_000 } as const;
+    expect(execFileSync(binary, [...runtime.args, "threads.mjs"], options)).toBe("stored\n");
   },
 );

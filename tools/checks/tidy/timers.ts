@@ -10,6 +10,9 @@ const exemptFiles: Readonly<Record<string, string>> = {
   "packages/server/src/peers/snapshot-learner.ts":
     "a fixed timeout of seconds, reset by each message",
   "packages/server/src/peers/snapshot-pull.ts": "a fixed timeout of seconds, reset by each message",
+  "packages/rpc/src/client/host-lookup.ts": "a fixed delay of 250 ms",
+  "packages/platform/src/threads/file-calls.ts": "a fixed delay of 500 ms",
+  "packages/platform/src/threads/thread-pool.ts": "fixed delays of at most 10 s",
   "packages/platform/src/unix/unix-locks.ts": "a fixed timeout of seconds",
   "packages/platform/src/windows/busy-files.ts": "delays of at most 100 ms",
   "packages/platform/src/windows/pipe-handshake.ts": "a fixed timeout of seconds",

@@ -1,5 +1,5 @@
-import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
+import { files } from "@d-engine/platform/internal";
 import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
 import { backupLogger, DirectoryStandby } from "@d-engine/server/internal";
 import { followTakeovers } from "./follow-takeovers.js";
@@ -27,7 +27,7 @@ interface Entry {
 
 /** Opens a directory, or joins the engine that this process already has for it. */
 export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> {
-  const name = await realpath(config.dataDir).catch(() => resolve(config.dataDir));
+  const name = await files.realpath(config.dataDir).catch(() => resolve(config.dataDir));
   const known = directoriesOfProcess().get(name);
   // The directory may have been replaced a moment ago.
   const isUsable = known !== undefined && !known.opened?.election.isLost() && !known.isOver;

@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
-import { closeSync, constants, open } from "node:fs";
+import { closeSync, constants } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { promisify } from "node:util";
 import { errnoOf, realTime } from "@d-engine/core";
 import type { KernelLock, LockTarget } from "../platform.js";
+import { descriptors } from "../threads/files.js";
 
 /*
  * Kernel locks on the data directory itself, which hold even if files are deleted or the holder
@@ -76,15 +76,14 @@ function bindAbstract(id: string): Promise<Attempt<Server>> {
   }).catch((error: unknown) => (errnoOf(error) === "EADDRINUSE" ? "held" : unsupported(error)));
 }
 
-const openFile = (path: string, flags: number | "r") => promisify(open)(path, flags);
 /** The value is the same on all BSD-derived systems. Node.js has no constant for it. */
 const O_EXLOCK = 0x20;
 
 async function exlock(path: string): Promise<Attempt<number>> {
   const attempt = (): Promise<Attempt<number>> =>
-    openFile(path, constants.O_RDONLY | constants.O_NONBLOCK | O_EXLOCK).catch((error: unknown) =>
-      errnoOf(error) === "EAGAIN" ? "held" : unsupported(error),
-    );
+    descriptors
+      .open(path, constants.O_RDONLY | constants.O_NONBLOCK | O_EXLOCK)
+      .catch((error: unknown) => (errnoOf(error) === "EAGAIN" ? "held" : unsupported(error)));
   const fd = await attempt();
   if (typeof fd !== "number") return fd;
   // A file system may ignore the flag, so trust the lock only if it blocks a second attempt.
@@ -103,7 +102,7 @@ const systemPath = "/usr/bin:/bin:/usr/local/bin:/run/current-system/sw/bin";
 const programTimeoutMs = 10_000;
 
 async function flockByProgram(path: string): Promise<Attempt<number>> {
-  const fd = await openFile(path, "r");
+  const fd = await descriptors.open(path, "r");
   let outcome: Attempt<"locked"> | undefined;
   try {
     outcome = await runFlock(fd).catch(unsupported);

@@ -1,7 +1,7 @@
-import { constants, open } from "node:fs";
+import { constants } from "node:fs";
 import * as net from "node:net";
-import { promisify } from "node:util";
 import type { Platform } from "../platform.js";
+import { descriptors } from "../threads/files.js";
 import { isBirthTimeSubstituted } from "./birth-time.js";
 import { lockOnBsd, lockOnLinux, lockOnUnix } from "./unix-locks.js";
 
@@ -14,7 +14,7 @@ export const unix: Platform = {
   // Linux and BSD reuse inode numbers at once, and some file systems change them at each mount.
   fileOrigin: ({ birthtimeMs }) => (birthtimeMs > 0 ? String(birthtimeMs) : undefined),
   originIsChangeTime: isBirthTimeSubstituted,
-  openForSync: (directory) => promisify(open)(directory, constants.O_RDONLY),
+  openForSync: (directory) => descriptors.open(directory, constants.O_RDONLY),
   whenFree: (operation) => operation(),
   whenFreeSync: (operation) => operation(),
   lock: lockOnUnix,

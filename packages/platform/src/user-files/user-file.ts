@@ -43,8 +43,11 @@ export async function readUserFile<T>(
 ): Promise<T> {
   let bytes: Buffer;
   try {
+    // A stream needs the thread pool of Node.js, for which a node's start must not wait.
     // `end` is inclusive, so a file that is too large yields one byte too many.
-    bytes = await buffer(createReadStream(path, { end: format.bytesMax, signal }));
+    bytes = isSpecial(path)
+      ? await buffer(createReadStream(path, { end: format.bytesMax, signal }))
+      : readAtMost(path, format.bytesMax + 1);
   } catch (cause) {
     return refuseUnreadable(refuser(name, format), cause);
   }

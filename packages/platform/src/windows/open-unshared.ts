@@ -1,6 +1,5 @@
-import { open } from "node:fs";
-import { promisify } from "node:util";
 import { errnoOf } from "@d-engine/core";
+import { descriptors } from "../threads/files.js";
 import { whenFree } from "./busy-files.js";
 
 /** libuv's `UV_FS_O_EXLOCK`. Node.js passes it on, but has no constant for it. */
@@ -12,7 +11,7 @@ const unshared = 0x1000_0000;
  */
 export function openUnshared(path: string, flags: number): Promise<number | undefined> {
   return whenFree(() =>
-    promisify(open)(path, flags | unshared).catch((error: unknown) => {
+    descriptors.open(path, flags | unshared).catch((error: unknown) => {
       if (errnoOf(error) === "EBUSY") return undefined;
       throw error;
     }),

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, constants, openSync, rmSync, writeFileSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { Server, type Socket } from "node:net";
 import { errnoOf, realTime } from "@d-engine/core";
 import type { LocalNet } from "../platform.js";
+import { files } from "../threads/files.js";
 import { whenFree } from "./busy-files.js";
 import { openUnshared } from "./open-unshared.js";
 import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.js";
@@ -104,7 +104,7 @@ function connect(path: string): Socket {
 async function readRecord(path: string): Promise<{ name: string; secret: string }> {
   try {
     await assertOpen(path);
-    const text = await whenFree(() => readFile(path, "latin1"));
+    const text = await whenFree(() => files.readFile(path, "latin1"));
     const [, name, secret] = recordPattern.exec(text) ?? [];
     if (name === undefined || secret === undefined) throw systemError("ENOTSOCK", path);
     return { name, secret };

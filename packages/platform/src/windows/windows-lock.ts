@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { closeSync, constants, unlinkSync } from "node:fs";
-import { realpath } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import { errnoOf } from "@d-engine/core";
 import type { KernelLock, LockTarget } from "../platform.js";
+import { files } from "../threads/files.js";
 import { openUnshared } from "./open-unshared.js";
 
 /**
@@ -43,7 +43,7 @@ function closeAndRemove(fd: number, path: string): void {
  * to `undefined` if that pipe exists. Nothing is ever read from it or sent to it.
  */
 async function listenLikeEarlierVersions(lockDirectory: string): Promise<Server | undefined> {
-  const real = (await realpath(lockDirectory)).toLowerCase();
+  const real = (await files.realpath(lockDirectory)).toLowerCase();
   const name = createHash("sha256").update(real).digest("hex").slice(0, 32);
   const server = createServer((socket) => socket.destroy());
   return await new Promise((resolve, reject) => {

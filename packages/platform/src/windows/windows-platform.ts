@@ -1,7 +1,7 @@
-import { constants, open } from "node:fs";
-import { promisify } from "node:util";
+import { constants } from "node:fs";
 import { errnoOf } from "@d-engine/core";
 import type { Platform } from "../platform.js";
+import { descriptors } from "../threads/files.js";
 import { whenFree, whenFreeSync } from "./busy-files.js";
 import { socketFiles } from "./socket-files.js";
 import { lockOnWindows } from "./windows-lock.js";
@@ -40,7 +40,7 @@ export const windows: Platform = {
  */
 async function openForSync(directory: string): Promise<number | undefined> {
   try {
-    return await promisify(open)(directory, constants.O_RDWR);
+    return await descriptors.open(directory, constants.O_RDWR);
   } catch (error) {
     if (["EPERM", "EACCES", "EISDIR", "EBUSY"].includes(errnoOf(error) ?? "")) return undefined;
     throw error;

@@ -1,9 +1,9 @@
-import dns from "node:dns";
-import { connect, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
+import { connect, isIP, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { thisPlatform } from "@d-engine/platform";
 import { isSocket, parseHostPort } from "../endpoints.js";
 import type { TlsContext } from "./client-tls.js";
+import { lookup } from "./host-lookup.js";
 
 /** A socket that has started connecting. */
 export interface DialedSocket {
@@ -15,7 +15,7 @@ export interface DialedSocket {
   readonly readyEvent: "connect" | "secureConnect";
 }
 
-/** Starts connecting to `host:port` or `unix:PATH`, without a proxy or any caching. */
+/** Starts connecting to `host:port` or `unix:PATH`, without a proxy. */
 export function dialSocket(address: string, tls: TlsContext | undefined): DialedSocket {
   if (isSocket(address)) return dialPlain({ path: address.slice("unix:".length) });
   const { host, port } = parseHostPort(address);
@@ -69,14 +69,3 @@ export function dialLocal(
     .net.connect({ path, onread })
     .on("data", (chunk: Buffer) => onRead(chunk.length, chunk));
 }
-
-/** Uses `dns.promises.lookup` like the gRPC library, since some programs patch it. */
-const lookup: LookupFunction = (name, options, done) => {
-  dns.promises.lookup(name, options).then(
-    (found) => {
-      if (Array.isArray(found)) done(null, found);
-      else done(null, found.address, found.family);
-    },
-    (error: NodeJS.ErrnoException) => done(error, []),
-  );
-};

@@ -1,12 +1,9 @@
-import { gunzip, inflate } from "node:zlib";
 import { realTime } from "@d-engine/core";
 
-type Decompress = typeof gunzip;
-
 /** The supported `grpc-encoding` values besides `identity`. A Map, since names are untrusted. */
-export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
-  ["deflate", inflate],
-  ["gzip", gunzip],
+export const DECOMPRESSORS: ReadonlyMap<string, "inflate" | "gunzip"> = new Map([
+  ["deflate", "inflate"],
+  ["gzip", "gunzip"],
 ]);
 
 /** The value of the header `grpc-accept-encoding`. @internal */
@@ -15,7 +12,7 @@ export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSO
 /** Starts one decompression, and calls `done` when it finishes or is skipped. */
 type Job = (done: () => void) => void;
 
-/** Maximum concurrent decompressions. The log and password checks need the other two threads. */
+/** Maximum concurrent decompressions. Password checks need the other two threads. */
 const runningMax = 2;
 /** Each stream queues at most one job, so the connection and call limits bound these queues. */
 const queues = new Map<object, Job[]>();

@@ -1,5 +1,6 @@
 import { constants } from "node:buffer";
 import { realTime } from "@d-engine/core";
+import { decompress } from "@d-engine/platform/internal";
 import { ByteQueue } from "./byte-queue.js";
 import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
 
@@ -215,23 +216,29 @@ export class MessageReader {
 
   #decompress(): void {
     this.#isBusy = true;
-    const decompress = DECOMPRESSORS.get(this.#encoding)!;
+    const method = DECOMPRESSORS.get(this.#encoding)!;
     const options = { maxOutputLength: Math.min(this.#bytesMax, constants.MAX_LENGTH) };
     queueDecompression(this.#source.owner, (done) => {
       if (this.#isDone) return done();
-      decompress(this.#take(), options, (error, message) => {
-        done();
-        this.#source.guard(() => this.#decompressed(error, message));
-      });
+      decompress(method, this.#take(), options)
+        .finally(done)
+        .then(
+          (message) => this.#source.guard(() => this.#decompressed(message)),
+          (error) => this.#source.guard(() => this.#notDecompressed(error)),
+        );
     });
   }
 
-  #decompressed(error: NodeJS.ErrnoException | null, message: Buffer): void {
+  #notDecompressed(error: NodeJS.ErrnoException): void {
     if (this.#isDone) return;
-    if (error?.code === "ERR_BUFFER_TOO_LARGE") {
+    if (error.code === "ERR_BUFFER_TOO_LARGE") {
       return this.#fail("tooLarge", tooLarge("unpacked", this.#bytesMax));
     }
-    if (error) return this.#fail("garbled", `cannot decompress a message: ${error.message}`);
+    this.#fail("garbled", `cannot decompress a message: ${error.message}`);
+  }
+
+  #decompressed(message: Buffer): void {
+    if (this.#isDone) return;
     this.#isBusy = false;
     if (!this.#isPaused) this.#listener.message(message);
     else {

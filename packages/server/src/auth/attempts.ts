@@ -18,7 +18,7 @@ export interface AuthMetrics {
 
 /**
  * Rate-limits password guessing on one node. Passwords are hashed one at a time, because hashing
- * shares the thread pool with log writes. A user name with too many failures is throttled, so an
+ * takes a whole core. A user name with too many failures is throttled, so an
  * attacker can delay that user's password logins but cannot block the user's tokens.
  */
 export class Attempts {

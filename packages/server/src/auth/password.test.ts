@@ -1,15 +1,8 @@
-import crypto from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.js";
 import { Attempts } from "./attempts.js";
 import { hashPassword, PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
 
 describe("password hashing", () => {
-  it("works if scrypt reports success with undefined", async () => {
-    reportSuccessAsUndefined(crypto, "scrypt");
-    await expect(hashPassword("a")).resolves.toBeInstanceOf(Uint8Array);
-  });
-
   it("matches only the original password and salts each hash", async () => {
     const [first, second] = await Promise.all([hashPassword("paß"), hashPassword("paß")]);
     expect(first).not.toEqual(second);

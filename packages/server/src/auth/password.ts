@@ -1,5 +1,6 @@
-import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
+import { randomBytes, type ScryptOptions, timingSafeEqual } from "node:crypto";
 import { EngineError } from "@d-engine/core";
+import { scrypt } from "@d-engine/platform/internal";
 import { bcryptMatches, isUsableBcrypt } from "./bcrypt.js";
 
 /**
@@ -17,9 +18,7 @@ const headBytes = 4;
 /** Maximum password length in bytes. Longer passwords take longer to hash. */
 export const PASSWORD_BYTES_MAX = 1_024;
 
-/**
- * Hashing occupies a thread for tens of milliseconds, in the thread pool that log writes also use.
- */
+/** Hashing occupies a thread for tens of milliseconds. */
 export async function hashPassword(password: string): Promise<Uint8Array> {
   const bytes = Buffer.from(password);
   if (bytes.length === 0 || bytes.length > PASSWORD_BYTES_MAX) {
@@ -48,11 +47,5 @@ export async function passwordMatches(password: string, stored: Uint8Array): Pro
 }
 
 function derive(password: Uint8Array, salt: Uint8Array, cost: ScryptOptions): Promise<Buffer> {
-  const options = { ...cost, maxmem: 512 * 1024 * 1024 };
-  return new Promise((resolve, reject) => {
-    scrypt(password, salt, hashBytes, options, (error, hash) => {
-      if (error) reject(error);
-      else resolve(hash);
-    });
-  });
+  return scrypt(password, salt, hashBytes, { ...cost, maxmem: 512 * 1024 * 1024 });
 }

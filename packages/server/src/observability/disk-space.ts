@@ -1,5 +1,5 @@
 import { type StatsFs, statfsSync } from "node:fs";
-import { statfs } from "node:fs/promises";
+import { files } from "@d-engine/platform/internal";
 
 export interface DiskSpaceReading {
   /** Bytes available to an unprivileged process. */
@@ -43,7 +43,7 @@ export class DiskSpace {
     this.#refreshing = true;
     const measurements = this.#measurements;
     // A failure just means no reading. Log writes will surface any real disk problem.
-    const reading = await statfs(this.#directory).then(readingOf, () => undefined);
+    const reading = await files.statfs(this.#directory).then(readingOf, () => undefined);
     this.#refreshing = false;
     this.#latest = reading && { ...reading, atMs: this.#nowMs() };
     if (measurements === this.#measurements) this.onReading?.(reading);

@@ -1,5 +1,6 @@
 import type { RoleKind } from "@d-engine/core";
 import { busyFileRetries } from "@d-engine/platform";
+import { fileThreads } from "@d-engine/platform/internal";
 import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
 import { BACKUP_METRICS } from "../backups/backup-metrics.js";
 import { VERSION } from "../version.js";
@@ -322,6 +323,16 @@ export const METRICS: readonly MetricRow[] = [
     "busy_file_retries_total",
     "file operations retried on Windows because another program had the file open; for the whole thread",
     busyFileRetries,
+  ),
+  gauge(
+    "file_threads",
+    "threads that make the file calls of this process, at most 4",
+    () => fileThreads.threads,
+  ),
+  gauge(
+    "file_calls_waiting",
+    "file calls that wait for one of those threads",
+    () => fileThreads.waitingCalls,
   ),
   counter(
     "connection_floods_total",

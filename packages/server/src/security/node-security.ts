@@ -1,7 +1,7 @@
-import { stat } from "node:fs/promises";
 import type { ClientTls } from "@d-engine/client";
 import { EngineError, type Logger, type RealTimer, realTime } from "@d-engine/core";
 import { PeerWarnings } from "@d-engine/node";
+import { files } from "@d-engine/platform/internal";
 import {
   attachDialPolicy,
   type DialPolicy,
@@ -197,10 +197,10 @@ async function problemsIn(
 
 /** Returns a fingerprint that changes whenever a TLS file is modified or replaced. */
 async function stampOf({ tlsCert, tlsKey, tlsCa }: SecuritySettings): Promise<string> {
-  const files = [tlsCert, tlsKey, tlsCa].filter((path) => path !== "");
+  const paths = [tlsCert, tlsKey, tlsCa].filter((path) => path !== "");
   const stamps = await Promise.all(
-    files.map((path) =>
-      stat(path).then(
+    paths.map((path) =>
+      files.stat(path).then(
         ({ mtimeMs, size, ino }) => `${mtimeMs} ${size} ${ino}`,
         (error: NodeJS.ErrnoException) => error.code,
       ),

@@ -36,7 +36,7 @@ export class StoreSpace implements NodeSpace {
   readonly #diskSpace: DiskSpace;
   readonly #directory: string | undefined;
   #scans = 0;
-  /** Reports share a measurement, because anyone may ask for one and the log needs the thread pool. */
+  /** Reports share a measurement, because anyone may ask for one and it visits every file. */
   #measuring: Promise<FileBytes> | undefined;
 
   constructor(node: KvNode, diskSpace: DiskSpace, directory: string | undefined) {

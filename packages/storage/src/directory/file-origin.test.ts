@@ -23,10 +23,7 @@ function machine(hasStatx: boolean) {
     if (path.startsWith(folder)) Object.assign(stats, times);
     return state.hasStatx ? stats : Object.assign(stats, { birthtimeMs: stats.ctimeMs });
   };
-  const spies = [
-    vi.spyOn(fs, "statSync").mockImplementation(stat as never),
-    vi.spyOn(fs.promises, "stat").mockImplementation((async (path: string) => stat(path)) as never),
-  ];
+  const spies = [vi.spyOn(fs, "statSync").mockImplementation(stat as never)];
   syncBuiltinESMExports();
   onTestFinished(() => {
     for (const spy of spies) spy.mockRestore();

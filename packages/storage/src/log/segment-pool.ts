@@ -278,7 +278,7 @@ export class SegmentPool {
     }
     const temporary = `${directory}/${PREPARE_NAME}`;
     const bytes = this.#newBytes;
-    const size = { bytes, batchBytes: this.#batchBytes };
+    const size = { bytes, batchBytes: this.#batchBytes, isBackground: this.#isPreparing };
     try {
       if (!(await zeroFill(fileSystem, temporary, size, () => this.#closed))) return undefined;
       await this.#install(temporary, path);

@@ -1,5 +1,11 @@
 import type { FileSystem } from "../file-system.js";
 
+interface FillOptions {
+  readonly bytes: number;
+  readonly batchBytes: number;
+  readonly isBackground?: boolean;
+}
+
 /**
  * Writes and syncs a file of `bytes` zeros. It syncs in pieces, because one sync of a whole segment
  * would stall the log's small writes on the same disk. `batchBytes` is the expected size of those
@@ -10,10 +16,10 @@ import type { FileSystem } from "../file-system.js";
 export async function zeroFill(
   fileSystem: FileSystem,
   path: string,
-  { bytes, batchBytes }: { readonly bytes: number; readonly batchBytes: number },
+  { bytes, batchBytes, isBackground = false }: FillOptions,
   isCanceled: () => boolean,
 ): Promise<boolean> {
-  const file = await fileSystem.open(path, { access: "create", durable: false });
+  const file = await fileSystem.open(path, { access: "create", durable: false, isBackground });
   try {
     const isPaged = batchBytes <= pageBytes && bytes > writeBytes;
     const zeros = new Uint8Array(Math.min(isPaged ? pageBytes : writeBytes, bytes));

@@ -1,5 +1,6 @@
 import { statSync } from "node:fs";
 import { EngineError, isEngineError, type Logger, type Timer } from "@d-engine/core";
+import { keepFileThread } from "@d-engine/platform/internal";
 import { LOCK_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { DirectoryLock, WatchedStore } from "../file-system.js";
@@ -37,6 +38,7 @@ export class DirectoryMonitor implements DirectoryLock {
   readonly #lock: HeldLock;
   readonly #repairs = new Set<() => Promise<unknown>>();
   readonly #cancelExit: () => void;
+  readonly #releaseThread: () => void;
   #store: WatchedStore | undefined;
   #identity: PinnedStore | undefined;
   #failure: Error | undefined;
@@ -52,6 +54,10 @@ export class DirectoryMonitor implements DirectoryLock {
     this.#lock = lock;
     const socket = `${directory.path}/${LOCK_NAME}/${lock.id}`;
     this.#cancelExit = atExit(() => removeHolderSync(directory.resolve(socket)));
+    this.#releaseThread = keepFileThread((error) => {
+      const effect = "writes may wait for the application's work in the thread pool of Node.js";
+      setup.logger.warn(`cannot start a thread for file calls, so ${effect}`, { error });
+    });
     this.#schedule();
   }
 
@@ -110,6 +116,7 @@ export class DirectoryMonitor implements DirectoryLock {
       await this.#lock.release();
     } finally {
       this.#cancelExit();
+      this.#releaseThread();
       this.#setup.onReleased();
     }
   }

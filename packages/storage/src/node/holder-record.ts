@@ -1,4 +1,4 @@
-import type { FileHandle } from "node:fs/promises";
+import type { SmallFile } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
 import type { LocalSystem } from "./local-system.js";
 import type { Machine } from "./this-machine.js";
@@ -81,7 +81,7 @@ export function isCopied(record: HolderRecord, machine: Machine, { pinned }: Loc
 
 /** Reopens the file on every read, which makes a network file system bypass its cache. */
 async function readRecord(path: string, { files }: LocalSystem): Promise<HolderRecord | undefined> {
-  let file: FileHandle;
+  let file: SmallFile;
   try {
     file = await files.open(path, "r");
   } catch (error) {

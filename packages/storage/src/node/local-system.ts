@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import * as fs from "node:fs/promises";
 import type * as net from "node:net";
 import type { Clock } from "@d-engine/core";
 import { type Platform, platformNamed, thisPlatform } from "@d-engine/platform";
+import { files } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
 import { nodeClock } from "./node-clock.js";
 
@@ -13,7 +13,7 @@ import { nodeClock } from "./node-clock.js";
 export interface LocalSystem {
   readonly pid: number;
   readonly files: Pick<
-    typeof fs,
+    typeof files,
     | "chmod"
     | "lstat"
     | "mkdtemp"
@@ -54,16 +54,16 @@ function whenFree<Call extends (...args: never[]) => Promise<unknown>>(call: Cal
 export const localSystem: LocalSystem = {
   pid: process.pid,
   files: {
-    chmod: whenFree(fs.chmod),
-    lstat: whenFree(fs.lstat),
-    mkdtemp: fs.mkdtemp,
-    open: whenFree(fs.open),
-    readdir: whenFree(fs.readdir),
-    readFile: whenFree(fs.readFile),
-    rename: whenFree(fs.rename),
-    rm: whenFree(fs.rm),
-    rmdir: whenFree(fs.rmdir),
-    writeFile: whenFree(fs.writeFile),
+    chmod: whenFree(files.chmod),
+    lstat: whenFree(files.lstat),
+    mkdtemp: files.mkdtemp,
+    open: whenFree(files.open),
+    readdir: whenFree(files.readdir),
+    readFile: whenFree(files.readFile),
+    rename: whenFree(files.rename),
+    rm: whenFree(files.rm),
+    rmdir: whenFree(files.rmdir),
+    writeFile: whenFree(files.writeFile),
   },
   // Only the overloads for Unix sockets are used.
   net: thisPlatform().net as LocalSystem["net"],

@@ -1,4 +1,4 @@
-import { lstat, readdir } from "node:fs/promises";
+import { files } from "@d-engine/platform/internal";
 import { DATA_FOLDERS, LOG_NAME } from "../directory/data-directory.js";
 import { parseSegmentName } from "../log/segment-name.js";
 import { isMissing, naming } from "../storage-errors.js";
@@ -30,12 +30,12 @@ export function measureFiles(directory: string): Promise<FileBytes> {
     const paths = [["."]];
     for (const path of paths) {
       const file = [directory, ...path].join("/");
-      const status = await lstat(file).catch(unlessGone);
+      const status = await files.lstat(file).catch(unlessGone);
       if (status === undefined) continue;
       bytes[status.isFile() ? kindOf(path) : "otherBytes"] += diskBytesOf(status);
       const isOurs = path.length === 2 && DATA_FOLDERS.includes(path[1] ?? "");
       if (!status.isDirectory() && !isOurs) continue;
-      const names = (await readdir(file).catch(unlessGone)) ?? [];
+      const names = (await files.readdir(file).catch(unlessGone)) ?? [];
       for (const name of names.slice(0, entriesMax - paths.length)) paths.push([...path, name]);
     }
     return bytes;

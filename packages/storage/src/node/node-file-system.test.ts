@@ -1,11 +1,11 @@
-import nodeFs, { constants, readdirSync, readFileSync, statSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { constants, readdirSync, readFileSync, statSync } from "node:fs";
 import * as fs from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
 import * as os from "node:os";
 import * as path from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { descriptors, fileThreads } from "@d-engine/platform/internal";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.js";
 import type { FileSystem } from "../file-system.js";
 import { seededRandom } from "../testing/seeded-random.js";
 import { SimulatedDisk } from "../testing/simulated-disk.js";
@@ -193,7 +193,6 @@ describe("durability in nodeFileSystem", () => {
 
   afterEach(async () => {
     vi.restoreAllMocks();
-    syncBuiltinESMExports();
     await fs.rm(folder, { recursive: true });
   });
 
@@ -209,18 +208,20 @@ describe("durability in nodeFileSystem", () => {
     },
   );
 
-  it("writes, syncs and reads if callbacks report success with undefined", async () => {
-    reportSuccessAsUndefined(nodeFs, "write", "fsync", "read", "close");
+  it("transfers more than a thread takes at once, and closes only after that", async () => {
+    onTestFinished(fileThreads.hold(expect.unreachable as never));
+    await expect.poll(() => fileThreads.isCold).toBe(false);
     const file = await nodeFileSystem.open(`${folder}/a`, { access: "create", durable: false });
-    await file.write(Uint8Array.of(7), 0, 1, 0);
-    await file.sync();
-    expect(await file.read(new Uint8Array(1), 0, 1, 0)).toBe(1);
-    await file.close();
+    const source = randomBytes(5 << 20);
+    const target = Buffer.alloc(source.length + 9);
+    await file.write(source, 3, source.length, 100);
+    const [count] = await Promise.all([file.read(target, 3, source.length, 100), file.close()]);
+    expect(count).toBe(source.length - 3);
+    expect(source.compare(target, 3, source.length, 3)).toBe(0);
   });
 
   it("calls fsync to sync a file", async () => {
-    const fsync = vi.spyOn(nodeFs, "fsync");
-    syncBuiltinESMExports();
+    const fsync = vi.spyOn(descriptors, "fsync");
     const name = path.join(folder, "snapshot");
     const file = await nodeFileSystem.open(name, { access: "create", durable: false });
     await file.sync();
@@ -229,8 +230,7 @@ describe("durability in nodeFileSystem", () => {
   });
 
   it("calls fsync to sync a directory", async () => {
-    const fsync = vi.spyOn(nodeFs, "fsync");
-    syncBuiltinESMExports();
+    const fsync = vi.spyOn(descriptors, "fsync");
     await nodeFileSystem.syncDirectory(folder);
     expect(fsync).toHaveBeenCalledOnce();
   });

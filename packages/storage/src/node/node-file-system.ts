@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { promisify } from "node:util";
 import { thisPlatform } from "@d-engine/platform";
+import { descriptors, files, type Priority } from "@d-engine/platform/internal";
 import type {
   BlockingFile,
   FileHandle,
@@ -17,17 +17,17 @@ import { refuseGarbledPath } from "./garbled-path.js";
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,
   openBlocking,
-  rename: (from, to) => whenFree(() => fs.promises.rename(from, to)),
-  unlink: (file) => whenFree(() => fs.promises.unlink(file)),
-  readdir: (directory) => whenFree(() => fs.promises.readdir(directory)),
+  rename: (from, to) => whenFree(() => files.rename(from, to)),
+  unlink: (file) => whenFree(() => files.unlink(file)),
+  readdir: (directory) => whenFree(() => files.readdir(directory)),
   mkdir: makeDirectory,
   async rmdir(directory: string): Promise<void> {
-    await whenFree(() => fs.promises.rmdir(directory));
+    await whenFree(() => files.rmdir(directory));
     await syncDirectory(path.dirname(directory));
   },
   async stat(file: string): Promise<FileStatus | undefined> {
     try {
-      const stats = await whenFree(() => fs.promises.stat(file));
+      const stats = await whenFree(() => files.stat(file));
       const kind = stats.isFile() ? "file" : stats.isDirectory() ? "directory" : "other";
       const platform = thisPlatform();
       return {
@@ -60,8 +60,6 @@ export function freeBytes(file: string): number | undefined {
   }
 }
 
-const open = promisify(fs.open);
-
 function whenFree<T>(operation: () => Promise<T>): Promise<T> {
   return thisPlatform().whenFree(operation);
 }
@@ -73,8 +71,9 @@ export async function openNodeFile(
   const { dataSyncFlag } = thisPlatform();
   const durable = options.durable && options.access !== "read";
   const flags = accessFlags[options.access] | (durable ? (dataSyncFlag ?? 0) : 0);
-  const fd = await whenFree(() => open(file, flags, ownerOnly));
-  return new NodeFileHandle(fd, durable && dataSyncFlag === undefined);
+  const fd = await whenFree(() => descriptors.open(file, flags, ownerOnly));
+  const priority = durable ? "log" : options.isBackground ? "background" : "normal";
+  return new NodeFileHandle(fd, durable && dataSyncFlag === undefined, priority);
 }
 
 /** See `FileSystem.openBlocking`. */
@@ -141,11 +140,11 @@ async function makeMissing(full: string): Promise<boolean> {
 /** Returns `false` if the directory already existed. */
 async function makeOne(full: string): Promise<boolean> {
   try {
-    await fs.promises.mkdir(full);
+    await files.mkdir(full);
     return true;
   } catch (error) {
     if (errnoOf(error) !== "EEXIST") throw error;
-    if ((await fs.promises.stat(full)).isDirectory()) return false;
+    if ((await files.stat(full)).isDirectory()) return false;
     throw error;
   }
 }
@@ -153,7 +152,6 @@ async function makeOne(full: string): Promise<boolean> {
 async function syncDirectory(directory: string): Promise<void> {
   const fd = await thisPlatform().openForSync(directory);
   if (fd === undefined) return;
-  // Use a raw descriptor, because the handles that Yarn substitutes for Node's cannot sync.
   const handle = new NodeFileHandle(fd, false);
   try {
     await handle.sync();
@@ -173,15 +171,18 @@ interface FileGuard {
   onClose(): void;
 }
 
-/**
- * Uses a raw descriptor and callbacks, because Node's `FileHandle` adds overhead to every write.
- */
+/** An open file. Its calls do not use the thread pool of Node.js (rule: own-threads). */
 export class NodeFileHandle implements FileHandle {
   #fd: number | undefined;
   #guard: FileGuard | undefined;
   readonly #syncAfterWrite: boolean;
+  readonly #priority: Priority;
+  /** Calls in flight. They delay `close`, or a queued call might reach the next file with this number. */
+  #calls = 0;
+  #onIdle: (() => void) | undefined;
 
-  constructor(fd: number, syncAfterWrite: boolean) {
+  constructor(fd: number, syncAfterWrite: boolean, priority: Priority = "normal") {
+    this.#priority = priority;
     this.#fd = fd;
     this.#syncAfterWrite = syncAfterWrite;
   }
@@ -212,48 +213,64 @@ export class NodeFileHandle implements FileHandle {
     length: number,
     position: number,
   ): Promise<number> {
-    const fd = this.#open();
-    return new Promise((resolve, reject) => {
-      fs.read(fd, target, targetOffset, length, position, (error, count) => {
-        if (error) reject(error);
-        else resolve(count);
-      });
-    });
+    const fd = this.#enter();
+    try {
+      const wanted = target.subarray(targetOffset, targetOffset + length);
+      let filled = 0;
+      while (filled < length) {
+        const count = await descriptors.read(fd, wanted.subarray(filled), position + filled);
+        if (count === 0) break;
+        filled += count;
+      }
+      return filled;
+    } finally {
+      this.#leave();
+    }
   }
 
-  write(source: Uint8Array, start: number, end: number, position: number): Promise<void> {
-    const written = new Promise<void>((resolve, reject) => {
-      const fd = this.#open();
-      const writeFrom = (from: number, at: number): void => {
-        fs.write(fd, source, from, end - from, at, (error, count) => {
-          if (error) reject(error);
-          else if (from + count >= end) resolve();
-          else if (count === 0) reject(noProgress());
-          else writeFrom(from + count, at + count);
-        });
-      };
-      writeFrom(start, position);
-    });
-    const durable = this.#syncAfterWrite ? written.then(() => this.sync()) : written;
-    return this.#guard === undefined ? durable : durable.then(this.#guard.assertLinked);
+  async write(source: Uint8Array, start: number, end: number, position: number): Promise<void> {
+    const fd = this.#enter();
+    try {
+      for (let from = start; from < end; ) {
+        const rest = source.subarray(from, end);
+        const count = await descriptors.write(fd, rest, position + from - start, this.#priority);
+        if (count === 0) throw noProgress();
+        from += count;
+      }
+      if (this.#syncAfterWrite) await descriptors.fsync(fd, this.#priority);
+      this.#guard?.assertLinked();
+    } finally {
+      this.#leave();
+    }
   }
 
   async sync(): Promise<void> {
-    const fd = this.#open();
-    return new Promise((resolve, reject) => {
-      // Use fsync rather than fdatasync, because only fsync reaches the disk on macOS.
-      fs.fsync(fd, (error) => (error ? reject(error) : resolve()));
-    });
+    // Use fsync rather than fdatasync, because only fsync reaches the disk on macOS.
+    await descriptors.fsync(this.#enter(), this.#priority).finally(() => this.#leave());
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     const fd = this.#fd;
     this.#fd = undefined;
-    if (fd === undefined) return Promise.resolve();
+    if (fd === undefined) return;
     this.#guard?.onClose();
-    return new Promise((resolve, reject) => {
-      fs.close(fd, (error) => (error ? reject(error) : resolve()));
-    });
+    if (this.#calls > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+      });
+    }
+    await descriptors.close(fd);
+  }
+
+  #enter(): number {
+    const fd = this.#open();
+    this.#calls += 1;
+    return fd;
+  }
+
+  #leave(): void {
+    this.#calls -= 1;
+    if (this.#calls === 0) this.#onIdle?.();
   }
 
   #open(): number {

@@ -1,9 +1,8 @@
-import { closeSync, open } from "node:fs";
-import { realpath } from "node:fs/promises";
+import { closeSync } from "node:fs";
 import { sep } from "node:path";
-import { promisify } from "node:util";
 import { EngineError } from "@d-engine/core";
 import { type KernelLock, thisPlatform } from "@d-engine/platform";
+import { descriptors, files } from "@d-engine/platform/internal";
 import { LOCK_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { isMissing } from "../storage-errors.js";
@@ -58,8 +57,8 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
     const lost = () => lostError(`the data directory ${path}`, { kind: "moved", to: undefined });
     let fd: number | undefined;
     try {
-      const realPath = expected?.realPath ?? (await realpath(path));
-      fd = thisPlatform().pinsByDescriptor ? await promisify(open)(realPath, "r") : undefined;
+      const realPath = expected?.realPath ?? (await files.realpath(path));
+      fd = thisPlatform().pinsByDescriptor ? await descriptors.open(realPath, "r") : undefined;
       const directory = new PinnedDirectory(path, realPath, fd);
       if (expected !== undefined && directory.id !== expected.id) throw lost();
       return directory;
@@ -151,17 +150,16 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
       readdir: bound(fs.readdir),
       readFile: bound(fs.readFile),
       rmdir: bound(fs.rmdir),
-      rename: (from, to) =>
-        this.use(String(from), (resolved) => fs.rename(resolved, this.resolve(String(to)))),
+      rename: (from, to) => this.use(from, (resolved) => fs.rename(resolved, this.resolve(to))),
       rm: async (path, options) => {
         // If the directory was lost, the files now at its path are not ours to remove.
-        const isByPath = this.#link.descriptorPath === undefined && this.#contains(String(path));
+        const isByPath = this.#link.descriptorPath === undefined && this.#contains(path);
         if (isByPath && !this.#isClosed && this.#link.check() !== undefined) return;
         await bound(fs.rm)(path, options);
       },
       writeFile: async (path, data, options) => {
         await bound(fs.writeFile)(path, data, options);
-        this.adopt(String(path));
+        this.adopt(path);
       },
     };
   }

@@ -1,7 +1,7 @@
 import { constants, existsSync } from "node:fs";
-import { copyFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { thisPlatform } from "@d-engine/platform";
+import { files } from "@d-engine/platform/internal";
 import { LOG_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.js";
@@ -129,7 +129,7 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     const directory = this.#directory;
     await this.#use(path, (from) =>
       thisPlatform().whenFree(() =>
-        copyFile(from, directory.resolve(copy), constants.COPYFILE_FICLONE),
+        files.copyFile(from, directory.resolve(copy), constants.COPYFILE_FICLONE),
       ),
     );
     directory.adopt(copy);

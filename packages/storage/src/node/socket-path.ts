@@ -1,7 +1,7 @@
-import { mkdtemp, rm, symlink } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { basename, dirname } from "node:path";
 import { thisPlatform } from "@d-engine/platform";
+import { files } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, platformOf } from "./local-system.js";
 
@@ -30,12 +30,12 @@ export async function withSocketPath<T>(
   }
   // A socket can exist at a long path if its owner used a shorter one, or if the directory was
   // moved after a crash.
-  const folder = await mkdtemp("/tmp/d-engine-");
+  const folder = await files.mkdtemp("/tmp/d-engine-");
   try {
-    await symlink(dirname(resolved), `${folder}/link`);
+    await files.symlink(dirname(resolved), `${folder}/link`);
     return await use(`${folder}/link/${basename(path)}`);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await files.rm(folder, { recursive: true, force: true });
   }
 }
 

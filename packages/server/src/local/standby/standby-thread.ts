@@ -1,15 +1,15 @@
 import type * as Fs from "node:fs";
 import { rmSync } from "node:fs";
-import { type MessagePort, Worker } from "node:worker_threads";
 import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
 import { realTime, type Timer } from "@d-engine/core";
+import { fileThreads, TASK_INTERVAL_MS } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
 import { type RenewalFile, renewInFile, writeTime } from "./renewal-file.js";
 
 const timing = {
   /** How often the main thread shows that it runs, and the standby thread checks that. */
-  intervalMs: 500,
+  intervalMs: TASK_INTERVAL_MS,
   /** The main thread counts as blocked after this long. */
   blockedMs: 1_000,
   blockedMsMax: BLOCKED_MS_MAX,
@@ -23,15 +23,13 @@ export interface StandbyThreadSetup {
   readonly isLoneHost: () => boolean;
 }
 
-interface ThreadData {
-  readonly busyPath: string;
+interface TaskData {
+  /** The lease to renew, or the path of the file that shows the host to be busy. */
+  readonly target: RenewalFile | string;
   readonly timing: typeof timing;
   /** When the main thread last ran, and the two flags of the setup as of then. */
   readonly state: BigInt64Array;
 }
-
-/** A lease to renew, or one to forget. */
-type Message = RenewalFile | { readonly path: string };
 
 export function monotonicMs(): number {
   return Number(realTime.hrtimeNs() / 1_000_000n);
@@ -39,47 +37,38 @@ export function monotonicMs(): number {
 
 /**
  * Renews leases while the main thread is blocked. It stops with a suspended process, which is how a
- * busy process differs from one that is frozen. It does not keep the process alive.
+ * busy process differs from one that is frozen. It shares the thread for file calls, and does not
+ * keep the process alive.
  */
 export class StandbyThread {
   readonly #setup: StandbyThreadSetup;
   readonly #state = new BigInt64Array(new SharedArrayBuffer(24));
-  #worker: Worker | undefined;
+  readonly #release = fileThreads.hold(warnOfFailure);
+  /** For each target, the function that ends its task. */
+  readonly #tasks = new Map<TaskData["target"], () => void>();
   #timer: Timer | undefined;
 
   constructor(setup: StandbyThreadSetup) {
     this.#setup = setup;
     this.#beat();
-    const workerData: ThreadData = { busyPath: setup.busyPath, timing, state: this.#state };
-    // Source text, because a bundler or a deploy may leave no file to start a thread from.
-    const modules = 'globalThis, require("node:fs"), threads.parentPort, threads.workerData';
-    const source = `const threads = require("node:worker_threads");
-      (${runThread})(${modules}, ${writeTime}, ${renewInFile});`;
-    try {
-      // The program's preloads, from its arguments or from NODE_OPTIONS, must not run in the thread.
-      const options = { eval: true, workerData, execArgv: [], env: {}, name: "d-engine standby" };
-      this.#worker = new Worker(source, options).on("error", warnOfFailure);
-      this.#worker.unref();
-    } catch (error) {
-      warnOfFailure(error);
-    }
+    this.add(setup.busyPath);
   }
 
-  add(file: RenewalFile): void {
-    this.#post(file);
+  add(target: TaskData["target"]): void {
+    const source = `(${standIn}).bind(undefined, ${writeTime}, ${renewInFile})`;
+    const data: TaskData = { target, timing, state: this.#state };
+    this.#tasks.set(target, fileThreads.repeat({ source, data }));
   }
 
-  remove({ path }: RenewalFile): void {
-    this.#post({ path });
+  remove(file: RenewalFile): void {
+    this.#tasks.get(file)?.();
+    this.#tasks.delete(file);
   }
 
   close(): void {
     this.#timer?.cancel();
-    void this.#worker?.terminate();
-  }
-
-  #post(message: Message): void {
-    this.#worker?.postMessage(message);
+    for (const end of this.#tasks.values()) end();
+    this.#release();
   }
 
   #beat(): void {
@@ -94,38 +83,29 @@ export class StandbyThread {
   }
 }
 
-function warnOfFailure(error: unknown): void {
-  const why = error instanceof Error ? error.message : String(error);
+function warnOfFailure({ message: why }: Error): void {
   const effect = "a handler that blocks the event loop for several seconds will lose its job";
   process.emitWarning(`d-engine cannot run its standby thread, so ${effect}: ${why}`);
 }
 
 /**
- * The thread's program. The rules for the functions of renewal-file.ts apply to it too. `own` is the
- * thread's global object, whose timers no test framework replaces.
+ * Runs in the thread, so the rules for the functions of renewal-file.ts apply to it too. `own` is the
+ * thread's global object, whose clock no test framework replaces.
  */
-function runThread(
-  own: typeof globalThis,
-  fs: typeof Fs,
-  port: MessagePort,
-  { busyPath, timing, state }: ThreadData,
+function standIn(
   write: typeof writeTime,
   renew: typeof renewInFile,
+  own: typeof globalThis,
+  fs: typeof Fs,
+  { target, timing, state }: TaskData,
 ): void {
-  const files = new Map<string, RenewalFile>();
   const { hrtime } = own.process;
-  own.setInterval(() => {
-    const nowMs = Number(hrtime.bigint() / BigInt(1e6));
-    const blockedMs = nowMs - Number(Atomics.load(state, 0));
-    if (blockedMs < timing.blockedMs || blockedMs > timing.blockedMsMax) return;
-    if (Atomics.load(state, 2)) write(fs, busyPath, nowMs);
-    if (!Atomics.load(state, 1)) return;
-    for (const file of files.values()) {
-      renew(file, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
-    }
-  }, timing.intervalMs);
-  port.on("message", (message: Message) => {
-    if ("untilMs" in message) files.set(message.path, message);
-    else files.delete(message.path);
-  });
+  const nowMs = Number(hrtime.bigint() / BigInt(1e6));
+  const blockedMs = nowMs - Number(Atomics.load(state, 0));
+  if (blockedMs < timing.blockedMs || blockedMs > timing.blockedMsMax) return;
+  if (typeof target === "string") {
+    if (Atomics.load(state, 2)) write(fs, target, nowMs);
+  } else if (Atomics.load(state, 1)) {
+    renew(target, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
+  }
 }

@@ -1,0 +1,101 @@
+import fs from "node:fs";
+import { realTime } from "@d-engine/core";
+import type { Call, Priority } from "./call-thread.js";
+import { callAsync, isNode, ThreadPool } from "./thread-pool.js";
+
+/*
+ * Decides where a file call runs (rule: own-threads). A call that may wait for the disk goes to a thread
+ * of ours. Until one runs, the call blocks, because a short script is over before a thread has started.
+ */
+
+/** The second thread keeps checkpoints from delaying the log. More start only if a disk stalls. */
+export const fileThreads = new ThreadPool({
+  growAfterMs: [5, 250, 250],
+  fallBack: (call) => callAsync(fs, call),
+});
+
+/** How long calls may follow each other before the event loop runs again. */
+const sliceMs = { starting: 30, running: 2 };
+/** A thread starts when calls have blocked for this long within one window. */
+const blockedMsMax = 100;
+const windowMs = 1_000;
+/** An engine that has run for this long is not part of a short script. */
+const keepAfterMs = 500;
+
+let starts = 0;
+let sliceFromMs: number | undefined;
+let recent = { fromMs: 0, blockedMs: 0 };
+
+/**
+ * While `start` runs, file calls finish without an iteration of the event loop each, which in a busy
+ * process takes far longer than the call (rule: start-in-slices).
+ */
+export async function whileStarting<T>(start: () => Promise<T>): Promise<T> {
+  starts += 1;
+  try {
+    return await start();
+  } finally {
+    starts -= 1;
+  }
+}
+
+/** Soon starts a thread for file calls, and keeps it until the returned function is called. */
+export function keepFileThread(onFailure: (error: Error) => void): () => void {
+  let release = (): void => realTime.clearTimeout(timer);
+  const timer = realTime.setTimeout(() => {
+    if (isNode) release = fileThreads.hold(onFailure);
+  }, keepAfterMs);
+  timer.unref();
+  return () => release();
+}
+
+/** Calls the function `name` of `node:fs`, which may have to wait for the disk. */
+export function diskCall<T = void>(
+  name: string,
+  args: readonly unknown[],
+  priority: Priority = "normal",
+): Promise<T> {
+  const isHurried = starts > 0 && priority !== "background";
+  if (fileThreads.isCold) {
+    const block = (): T => callBlocking(name, args);
+    return isHurried ? quickCall(block) : nextIteration().then(block);
+  }
+  return new Promise((resolve, reject) => {
+    const call: Call = { module: "fs", name, args, priority, resolve, reject };
+    fileThreads.run(call);
+    const waitMs = isHurried ? sliceLeftMs() : 0;
+    if (waitMs > 0) fileThreads.wait(call, waitMs);
+  });
+}
+
+/** Makes a blocking call that the kernel usually serves from memory, such as a `stat`. */
+export async function quickCall<T>(call: () => T): Promise<T> {
+  while (sliceLeftMs() <= 0) await nextIteration();
+  return call();
+}
+
+function callBlocking<T>(name: string, args: readonly unknown[]): T {
+  const fromMs = realTime.nowMs();
+  if (fromMs - recent.fromMs > windowMs) recent = { fromMs, blockedMs: 0 };
+  try {
+    return Reflect.apply(Reflect.get(fs, `${name}Sync`), fs, args);
+  } finally {
+    recent.blockedMs += realTime.nowMs() - fromMs;
+    if (recent.blockedMs > blockedMsMax) fileThreads.warm();
+  }
+}
+
+function sliceLeftMs(): number {
+  const nowMs = realTime.nowMs();
+  if (sliceFromMs === undefined) {
+    sliceFromMs = nowMs;
+    realTime.setImmediate(() => {
+      sliceFromMs = undefined;
+    });
+  }
+  return sliceFromMs + (starts > 0 ? sliceMs.starting : sliceMs.running) - nowMs;
+}
+
+function nextIteration(): Promise<void> {
+  return new Promise((resolve) => realTime.setImmediate(resolve));
+}
