@@ -34,7 +34,7 @@ describe("a guest", () => {
     const [host, successor] = [await startIdle(processes), await startIdle(processes)];
     await using guest = await SharedEngine.start(dataDir, {
       mayHost: false,
-      requestTimeoutMs: 1_200,
+      requestTimeoutMs: 2_500,
     });
     const client = guest.client();
     const lock = await acquireLock(client, "l", { ttlMs: 3_000 });
