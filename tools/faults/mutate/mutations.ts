@@ -21,6 +21,7 @@ import { ownershipMutations } from "./ownership-mutations.js";
 import { pageMutations } from "./page-mutations.js";
 import { pageRepairMutations } from "./page-repair-mutations.js";
 import { portMutations } from "./port-mutations.js";
+import { processMutations } from "./process-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { rescueMutations } from "./rescue-mutations.js";
 import { restoreMutations } from "./restore-mutations.js";
@@ -52,6 +53,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...handoverMutations,
   ...ownershipMutations,
   ...portMutations,
+  ...processMutations,
   ...rescueMutations,
   ...pageMutations,
   ...pageRepairMutations,

@@ -101,8 +101,8 @@ export const ownershipMutations: readonly Mutation[] = [
     name: "deleted-log-acknowledged",
     breaks: "no write is acknowledged after its log file was deleted",
     file: `${storage}/node-file-system.ts`,
-    find: "this.#guard === undefined ? durable : durable.then(this.#guard.assertLinked)",
-    replace: "durable",
+    find: "this.#guard?.assertLinked();\n    } finally",
+    replace: "} finally",
     tests: owned,
   },
   {
