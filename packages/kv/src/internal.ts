@@ -8,6 +8,7 @@ export {
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
 export { KvStore } from "./kv-store.js";
+export { OVERDUE_SEARCH_KEYS, type Overdue, type OverdueQuery } from "./leases/overdue-keys.js";
 export { Forest } from "./pages/forest.js";
 export { Page, POINTER_BYTES } from "./pages/page.js";
 export { PageCheck } from "./pages/page-check.js";

@@ -37,10 +37,9 @@ import { compacted } from "./history/revision-refusals.js";
 import { type KvReader, type KvScan, readMulti, readPrefix } from "./kv-reader.js";
 import { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
-import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
 import type { Lease } from "./leases/lease.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
-import { overdueKeys } from "./leases/overdue-keys.js";
+import { type Overdue, type OverdueQuery, overdueKeys } from "./leases/overdue-keys.js";
 import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
 import { Forest } from "./pages/forest.js";
 import { Pager, type PageSizes } from "./pages/pager.js";
@@ -405,6 +404,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.leases.expiredAt(nowMs, undefined, undefined, after);
   }
 
+  /** Builds the command that expires as many of the first `due` leases as fit. @internal */
+  expiryOf(due: Iterable<LeaseDeadline>): ExpireCommand | undefined {
+    return this.#store.leases.expiryOf(due);
+  }
+
   /** Returns a client's lease, if it exists. */
   grantedLease(id: number): Lease | undefined {
     return this.#store.leases.granted(id);
@@ -417,11 +421,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   /** Like `expiredAt`, for the keys whose wall-clock deadline is at or before `wallMs`. */
   expiredByWallClock(wallMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
-    const leases: LeaseDeadline[] = [];
-    for (const due of this.#store.leases.dueByWallClock(wallMs, after)) {
-      if (leases.push(due) === EXPIRE_LEASES_MAX) break;
-    }
-    return leases.length === 0 ? undefined : { kind: "expire", leases };
+    return this.expiryOf(this.#store.leases.dueByWallClock(wallMs, after));
   }
 
   /** Whether reads may see keys with a wall-clock deadline. Cheap enough to call for every read. */
@@ -434,15 +434,32 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    * `undefined` if there are too many to examine.
    */
   overdueKeys(ranges: () => Iterable<KeyRange>, wallMs: number): LeaseDeadline[] | undefined {
+    const found = this.#visibleOverdue(ranges, { wallClock: true, nowMs: wallMs });
+    return found.isComplete ? found.leases : undefined;
+  }
+
+  /** Whether a read of `ranges` could see a key whose `expiresAt` is due at `wallMs`. @internal */
+  mayShowOverdue(ranges: () => Iterable<KeyRange>, wallMs: number): boolean {
+    const query = { wallClock: true, nowMs: wallMs, stopsAt: () => true };
+    return !this.#visibleOverdue(ranges, query).isComplete;
+  }
+
+  /**
+   * Searches for overdue keys for a few milliseconds at most. It sees the changes of a partly
+   * applied command, so the result holds for calls that come after that command.
+   * @internal
+   */
+  findOverdue(ranges: () => Iterable<KeyRange>, query: OverdueQuery): Overdue {
+    const { nextMs } = this.#store.leases.deadlinesOn(query.wallClock);
+    if (nextMs === undefined || query.nowMs < nextMs) return { leases: [], isComplete: true };
+    return overdueKeys(this.#store, ranges(), query);
+  }
+
+  #visibleOverdue(ranges: () => Iterable<KeyRange>, query: OverdueQuery): Overdue {
     const before = this.#inProgress?.view.state;
-    if (before === undefined) {
-      const { records, leases: table } = this.#store;
-      if (wallMs < (table.nextWallDeadlineMs ?? Number.POSITIVE_INFINITY)) return [];
-      return overdueKeys({ records, leaseOf: (id) => table.get(id), table }, ranges(), wallMs);
-    }
-    if (wallMs < (before.leases.nextWallDeadlineMs ?? Number.POSITIVE_INFINITY)) return [];
-    const leaseOf = (id: number) => before.leases.get?.(id);
-    return overdueKeys({ records: before.records, leaseOf, table: undefined }, ranges(), wallMs);
+    if (before === undefined) return this.findOverdue(ranges, query);
+    const isDue = query.nowMs >= (before.leases.nextWallDeadlineMs ?? Number.POSITIVE_INFINITY);
+    return overdueKeys(before, isDue ? ranges() : [], query);
   }
 
   /** Returns the key ranges that a proposed command may read or change. */

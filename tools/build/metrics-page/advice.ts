@@ -59,6 +59,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add space",
   job_reserve_writes_total: "rising: jobs complete without their results; delete keys or add space",
   leases: "unbounded growth: clients that do not share leases",
+  expiry_waits_total: "rising fast: many keys expire at once; spread their deadlines",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
   lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
   workers_waiting: "0 is normal: only a queue's sole worker waits for long",

@@ -19,3 +19,5 @@ export const ENDED_ALIASES_MAX = 20_000;
 /** Limits for one `expire` command, so that it does not hold up later commands for long. */
 export const EXPIRE_LEASES_MAX = 256;
 export const EXPIRE_KEYS_MAX = 1_000;
+/** The keys and values of one command, which a watch gets at once. Only the proposer checks this. */
+export const EXPIRE_BYTES_MAX = 2 * 1024 * 1024;

@@ -3,8 +3,9 @@ import { invariant } from "@d-engine/core";
 import { numberKey } from "../pages/bytes.js";
 import { Forest } from "../pages/forest.js";
 import type { Tree } from "../pages/tree.js";
+import { TreeRecords } from "../records/tree-records.js";
 import type { WriteRefusal } from "../write-outcome.js";
-import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "./bounds.js";
+import { EXPIRE_BYTES_MAX, EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "./bounds.js";
 import {
   keysMaxOf,
   type Lease,
@@ -62,6 +63,7 @@ export class LeaseTable {
   readonly keys: LeaseKeys;
   readonly aliases: LeaseAliases;
 
+  readonly #records: TreeRecords;
   readonly #byId: Tree;
   readonly #byDeadline: Deadlines;
   readonly #byWallDeadline: Deadlines;
@@ -75,6 +77,7 @@ export class LeaseTable {
   constructor({ trees } = new Forest()) {
     this.keys = new LeaseKeys(trees.leaseKeys);
     this.aliases = new LeaseAliases(trees.aliases);
+    this.#records = new TreeRecords(trees.records);
     this.#byId = trees.leases;
     this.#byDeadline = new Deadlines(trees.deadlines);
     this.#byWallDeadline = new Deadlines(trees.wallDeadlines);
@@ -219,8 +222,9 @@ export class LeaseTable {
   /** Attaches a key to the lease that its record names. Does nothing if it is already attached. */
   attach(id: number, key: string): void {
     const recent = this.#recentLease(id);
-    const exists = recent !== undefined || this.get(id) !== undefined;
-    invariant(exists, () => `attaching a key to lease ${id}, which does not exist`);
+    const lease = recent?.lease ?? this.get(id);
+    invariant(lease !== undefined, () => `attaching a key to lease ${id}, which does not exist`);
+    this.#deadlinesOf(lease).bounds.lower(key, lease.deadlineMs);
     if (!this.keys.add(id, key) || recent === undefined) return;
     invariant(++recent.keys <= keysMaxOf(recent.lease), "a lease has too many keys");
   }
@@ -280,6 +284,11 @@ export class LeaseTable {
     return this.#byWallDeadline.nextMs;
   }
 
+  /** The deadlines in wall-clock time, or those in cluster time. @internal */
+  deadlinesOn(wallClock: boolean): Deadlines {
+    return wallClock ? this.#byWallDeadline : this.#byDeadline;
+  }
+
   /** Yields the wall-clock deadlines up to `wallMs` in order, starting after `after`. */
   dueByWallClock(wallMs: number, after?: LeaseDeadline): Generator<LeaseDeadline> {
     return this.#byWallDeadline.due(wallMs, after);
@@ -296,13 +305,26 @@ export class LeaseTable {
     keysMax = EXPIRE_KEYS_MAX,
     after?: LeaseDeadline,
   ): ExpireCommand | undefined {
+    return this.expiryOf(this.#byDeadline.due(nowMs, after), leasesMax, keysMax);
+  }
+
+  /** Builds the command that expires as many of the first `due` leases as fit. @internal */
+  expiryOf(
+    due: Iterable<LeaseDeadline>,
+    leasesMax = EXPIRE_LEASES_MAX,
+    keysMax = EXPIRE_KEYS_MAX,
+  ): ExpireCommand | undefined {
     const leases: LeaseDeadline[] = [];
     let keys = 0;
-    for (const { id, deadlineMs } of this.#byDeadline.due(nowMs, after)) {
-      if (leases.length === leasesMax) break;
-      keys += this.keyCount(id);
-      if (keys > keysMax && leases.length > 0) break;
-      leases.push({ id, deadlineMs });
+    let bytes = 0;
+    const fits = (key: string): boolean => {
+      bytes += key.length + (this.#records.parts(key)?.valueBytes ?? 0);
+      return ++keys <= keysMax && bytes <= EXPIRE_BYTES_MAX;
+    };
+    for (const { id, deadlineMs } of due) {
+      const isFull = !this.everyKey(id, fits);
+      if (!isFull || leases.length === 0) leases.push({ id, deadlineMs });
+      if (isFull || leases.length === leasesMax) break;
     }
     return leases.length === 0 ? undefined : { kind: "expire", leases };
   }
@@ -341,7 +363,7 @@ export class LeaseTable {
   }
 
   #deadlinesOf(lease: Lease): Deadlines {
-    return lease.wallClock ? this.#byWallDeadline : this.#byDeadline;
+    return this.deadlinesOn(lease.wallClock === true);
   }
 
   #deadline(ttlMs: number): number {

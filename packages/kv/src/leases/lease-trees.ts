@@ -4,6 +4,8 @@ import { NUMBER_KEY_BYTES, numberAt, numberKey, putVarint } from "../pages/bytes
 import type { Cell } from "../pages/cell.js";
 import type { Tree } from "../pages/tree.js";
 import type { TreeReader } from "../pages/tree-reader.js";
+import type { KeyRange } from "../prefix-range.js";
+import { DeadlineBounds } from "./deadline-bounds.js";
 import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
 
 /** Writes a cell whose payload is a list of varints. Returns whether the key existed. */
@@ -86,6 +88,7 @@ export function leaseIn(cell: Cell): Lease {
 export class Deadlines {
   /** The earliest deadline. It is kept current, so that asking for it never reads a page. */
   nextMs: number | undefined;
+  readonly bounds = new DeadlineBounds();
   readonly #tree: Tree;
 
   constructor(tree: Tree) {
@@ -105,6 +108,11 @@ export class Deadlines {
   remove(lease: LeaseDeadline): void {
     removeCell(this.#tree, deadlineKey(lease), "a deadline");
     if (lease.deadlineMs === this.nextMs) this.#findNext();
+  }
+
+  /** Counts the deadlines up to `nowMs`. */
+  dueCount(nowMs: number): number {
+    return this.#tree.rank(numberKey(Math.floor(nowMs) + 1));
   }
 
   /** Yields the deadlines up to `nowMs` in (deadline, ID) order, starting after `after`. */
@@ -141,6 +149,11 @@ export class LeaseKeys {
 
   has(id: number, key: string): boolean {
     return this.#tree.find(numberKey(id) + key) !== undefined;
+  }
+
+  hasIn(id: number, { from, to }: KeyRange): boolean {
+    const lease = numberKey(id);
+    return this.#tree.count({ from: lease + from, to: lease + to }) > 0;
   }
 
   /** Yields a lease's keys in byte order. */

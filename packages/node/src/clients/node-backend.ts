@@ -26,9 +26,9 @@ import {
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import type { Clock, NodeId } from "@d-engine/core";
 import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
+import type { Ranges } from "../kv-node/expiry-gate.js";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
-import type { Ranges } from "../kv-node/wall-clock-expiry.js";
 import { BackpressureQueue, QUEUE_LIMITS } from "./backpressure-queue.js";
 import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
 import type { Forwarded, LeaderLink } from "./leader-link.js";
@@ -184,10 +184,13 @@ export class NodeBackend implements Backend {
 
   async close(): Promise<void> {
     await Promise.all([this.#link?.close(), this.#writes.emptied(), this.#reads.emptied()]);
-    await this.#node.driver.settled();
+    await this.#node.settled();
   }
 
-  /** Any node can serve a linearizable read, but only the leader can serve a lease read. */
+  /**
+   * Any node can serve a linearizable read. Only the leader can serve a lease read, or remove the
+   * expired keys of a read ahead of a backlog.
+   */
   #read<T>(
     here: () => Promise<T>,
     there: Forwarded<EncodingClient, ReadOptions, T>,
@@ -196,7 +199,8 @@ export class NodeBackend implements Backend {
     const link = this.#link;
     const level = this.#levelOf(options);
     if (link === undefined || level === "eventual" || this.#node.isOnlyMember) return here();
-    if (level === "lease") return this.#atLeader(link, here, there, options);
+    if (level === "lease" || this.#node.hasExpiryBacklog)
+      return this.#atLeader(link, here, there, options);
     return link.atLeader(here, there, options);
   }
 

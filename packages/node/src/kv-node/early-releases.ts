@@ -1,4 +1,4 @@
-import { abortable, type CancelSignal, EngineError, type Timer } from "@d-engine/core";
+import { type CancelSignal, EngineError } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import {
   type KeyRange,
@@ -9,8 +9,9 @@ import {
 } from "@d-engine/kv";
 import { PlainLock } from "@d-engine/kv/internal";
 import type { Driver } from "../driver/driver.js";
+import type { Ranges } from "./expiry-gate.js";
 import type { WriteRequestOptions } from "./local-node.js";
-import type { Ranges } from "./wall-clock-expiry.js";
+import { settledWithin } from "./settled-within.js";
 
 /** The keys of `withLock`. They are never reused, so a release can be repeated. */
 const lockPrefix = "_coordination/lock/";
@@ -109,16 +110,8 @@ export class EarlyReleases {
     signal: CancelSignal | undefined,
   ): Promise<void> {
     this.#driver.flushSoon();
-    let timer: Timer | undefined;
-    const ended = new Promise((resolve, reject) => {
-      timer = this.#driver.time.clock.setTimer(timeoutMs, () => reject(notWritten()));
-      void Promise.allSettled(releases).then(resolve);
-    });
-    try {
-      await abortable(ended, signal);
-    } finally {
-      timer?.cancel();
-    }
+    const { clock } = this.#driver.time;
+    if (!(await settledWithin(clock, releases, timeoutMs, signal))) throw notWritten();
   }
 }
 

@@ -6,11 +6,16 @@ import type { TimedStore } from "./timed-store.js";
 type ProposeExpiry = (command: ExpireCommand, stampMs: number) => Promise<void>;
 
 /**
- * Maximum number of expire commands in flight. This allows a few thousand leases to expire per
- * round trip, enough to keep the members busy when a million leases expire together. It also limits
- * the delay of a concurrent client write to tens of milliseconds.
+ * Limits on the expire commands in flight, which every other call waits behind. A cluster needs a few
+ * thousand leases per round trip to keep its members busy. A lone node needs only one command to
+ * apply while it writes the next, unless clients add leases faster than that.
  */
-const expiriesInFlightMax = 16;
+const inFlightMax = { alone: 2, most: 16 };
+
+export interface ExpiryLoad {
+  readonly isOnlyMember: boolean;
+  readonly leaseCount: number;
+}
 
 /**
  * Proposes the expiry of due leases during one leadership term. Each command includes the deadline
@@ -21,7 +26,9 @@ export class Expiry {
   readonly #store: Pick<TimedStore, "expiredAt">;
   readonly #time: Pick<ClusterTime, "nowMs">;
   readonly #propose: ProposeExpiry;
+  readonly #load: (() => ExpiryLoad) | undefined;
   #inFlight = 0;
+  #inFlightAloneMax = inFlightMax.alone;
   /** The last lease whose expiry was proposed. It stays in the store until that is applied. */
   #after: LeaseDeadline | undefined;
   /** True if a proposal failed or may be lost. Later leases wait, to preserve the order. */
@@ -32,7 +39,9 @@ export class Expiry {
     store: Pick<TimedStore, "expiredAt">,
     time: Pick<ClusterTime, "nowMs">,
     propose: ProposeExpiry,
+    load?: () => ExpiryLoad,
   ) {
+    this.#load = load;
     this.#store = store;
     this.#time = time;
     this.#propose = propose;
@@ -44,14 +53,16 @@ export class Expiry {
       this.#after = undefined;
       this.#failed = false;
     }
-    while (!this.#ended && !this.#failed && this.#inFlight < expiriesInFlightMax) {
+    const load = this.#load?.();
+    const limit = load?.isOnlyMember ? this.#inFlightAloneMax : inFlightMax.most;
+    while (!this.#ended && !this.#failed && this.#inFlight < limit) {
       const nowMs = this.#time.nowMs();
       const command = this.#store.expiredAt(nowMs, this.#after);
       if (command === undefined) return;
       this.#after = command.leases.at(-1);
       this.#inFlight += 1;
       this.#propose(command, nowMs).then(
-        () => this.#done(),
+        () => this.#done(load),
         () => this.#lost(),
       );
     }
@@ -62,8 +73,12 @@ export class Expiry {
     this.#ended = true;
   }
 
-  #done(): void {
+  #done(before: ExpiryLoad | undefined): void {
     this.#inFlight -= 1;
+    const isGaining = (this.#load?.().leaseCount ?? 0) < (before?.leaseCount ?? 0);
+    this.#inFlightAloneMax = isGaining
+      ? Math.max(inFlightMax.alone, this.#inFlightAloneMax - 1)
+      : Math.min(inFlightMax.most, this.#inFlightAloneMax * 2);
     try {
       // Continue without waiting for a tick, or a large backlog of leases would expire late.
       if (!this.#failed) this.pump();

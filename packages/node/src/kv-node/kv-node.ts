@@ -36,6 +36,7 @@ import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { EarlyReleases } from "./early-releases.js";
+import { ExpiryGate, type Ranges } from "./expiry-gate.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
 import { HistorySpan } from "./history-span.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
@@ -54,8 +55,9 @@ import { type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { MaintenanceCommand } from "./timed-store.js";
+import { UrgentExpiry } from "./urgent-expiry.js";
 import { WaitingExchanges } from "./waiting-exchanges.js";
-import { type Ranges, WallClockExpiry } from "./wall-clock-expiry.js";
+import { WallClockExpiry } from "./wall-clock-expiry.js";
 
 /** The part of `MemberGuard` that tracks whether authentication is enabled. */
 export interface AuthGuard {
@@ -97,7 +99,8 @@ export class KvNode implements LocalNode {
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #releases: EarlyReleases;
-  readonly #wallClock: WallClockExpiry;
+  readonly #urgent: UrgentExpiry;
+  readonly #expiry: ExpiryGate;
   readonly #maintenanceSlab = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
@@ -124,7 +127,9 @@ export class KvNode implements LocalNode {
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
     this.#releases = new EarlyReleases(driver, store);
-    this.#wallClock = this.#startMaintenance(features);
+    this.#urgent = this.#startMaintenance(features);
+    const checkLeads = () => this.#intake.checkLeads();
+    this.#expiry = new ExpiryGate({ driver, store, urgent: this.#urgent, checkLeads });
     this.#historySpan = new HistorySpan(store, driver.time.clock);
     driver.ticks.subscribe(() => this.#historySpan.tick());
     this.#watches = new WatchHub({
@@ -180,10 +185,12 @@ export class KvNode implements LocalNode {
     return waiting;
   }
 
-  #startMaintenance(features: FeatureGate): WallClockExpiry {
+  #startMaintenance(features: FeatureGate): UrgentExpiry {
     const { driver, store } = this;
     const { time, counters, options } = driver;
+    const load = () => ({ isOnlyMember: driver.isOnlyMember, leaseCount: store.leaseCount });
     const maintenance = new MaintenanceProposer({
+      load,
       store,
       time,
       clock: time.clock,
@@ -210,16 +217,18 @@ export class KvNode implements LocalNode {
       },
     });
     const wallClock = new WallClockExpiry({
+      load,
       store,
       clock: time.clock,
       leads: () => driver.leads,
-      checkLeads: () => this.#intake.checkLeads(),
-      checkServing: () => driver.checkServing(),
       propose: (command) => maintenance.propose(command, time.nowMs()),
-      rateLimited: () => {
-        counters.rateLimited += 1;
-        return options.retryAfterMs;
-      },
+    });
+    const urgent = new UrgentExpiry({
+      store,
+      time,
+      leads: () => driver.leads,
+      propose: (command) => maintenance.expire(command),
+      watched: () => this.#watches.ranges(),
     });
     for (const task of [maintenance, wallClock]) {
       driver.ticks.subscribe(
@@ -227,7 +236,19 @@ export class KvNode implements LocalNode {
         () => task.dueMs,
       );
     }
-    return wallClock;
+    driver.ticks.subscribe(() => urgent.tick());
+    return urgent;
+  }
+
+  /** Whether keys are still stored well after their `expiresAt`. @internal */
+  get hasExpiryBacklog(): boolean {
+    return this.#urgent.hasWallBacklog;
+  }
+
+  /** Resolves when all calls accepted so far have settled. Never rejects. @internal */
+  async settled(): Promise<void> {
+    await this.#expiry.released();
+    await this.driver.settled();
   }
 
   get identity(): NodeIdentity {
@@ -353,12 +374,32 @@ export class KvNode implements LocalNode {
     finish: (outcome: WriteOutcome) => T,
     options?: WriteRequestOptions,
   ): Promise<T> {
+    return this.#write(command, finish, options, this.#expiry.isActive);
+  }
+
+  #writeLater<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions | undefined,
+  ): Promise<T> {
+    return this.#expiry.hold(command, options, (timeoutMs) =>
+      this.#write(command, finish, { ...options, timeoutMs }, false),
+    );
+  }
+
+  #write<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions | undefined,
+    checksExpiry: boolean,
+  ): Promise<T> {
     let proposal: ReturnType<KvIntake["admit"]>;
     try {
       proposal = this.#intake.admit(command, options?.caller);
       const waited = proposal && isWaitingExchange(command) && this.#wait(proposal, options);
       if (waited) return waited.then(finish);
-      if (this.store.mayHaveWallDeadlines) this.#wallClock.removeBefore(command);
+      if (checksExpiry && !this.#expiry.removeBefore(command))
+        return this.#writeLater(command, finish, options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -463,16 +504,16 @@ export class KvNode implements LocalNode {
   ): T | LongRead<T> {
     const { store, driver } = this;
     const hasReleases = this.#releases.pending.size > 0;
-    if (ranges === undefined || !(hasReleases || store.mayHaveWallDeadlines)) return serve(store);
+    if (ranges === undefined || !(hasReleases || this.#expiry.isActive)) return serve(store);
     const { clock } = driver.time;
-    const wallMs = clock.wallMs();
+    const overdue = this.#expiry.overdueIn(ranges, this.isEventual(options));
     const releases = hasReleases ? this.#releases.within(ranges) : [];
-    if (releases.length === 0 && !this.#wallClock.isOverdue(ranges, wallMs)) return serve(store);
+    if (releases.length === 0 && overdue.length === 0) return serve(store);
     const waitMs = options?.timeoutMs ?? driver.options.requestTimeoutMs;
     const deadlineMs = clock.nowMs() + waitMs;
     const readLater = async (): Promise<T> => {
       if (releases.length > 0) await this.#releases.settled(releases, waitMs, options?.signal);
-      await this.#wallClock.removed(ranges, wallMs, { deadlineMs, signal: options?.signal });
+      await this.#expiry.removed(ranges, overdue, { deadlineMs, signal: options?.signal });
       const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
       return await driver.readInTurn(() => serve(store), { ...options, timeoutMs });
     };
@@ -494,7 +535,7 @@ export class KvNode implements LocalNode {
   hasExpired(key: string): boolean {
     if (!this.store.mayHaveWallDeadlines) return false;
     const ranges = () => [{ from: key, to: key + lowestByte }];
-    return this.#wallClock.isOverdue(ranges, this.driver.time.clock.wallMs());
+    return this.store.mayShowOverdue(ranges, this.driver.time.clock.wallMs());
   }
 
   /** Whether a read of `key` (one character per byte) must wait for the release of a lock. @internal */

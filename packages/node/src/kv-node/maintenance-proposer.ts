@@ -1,7 +1,9 @@
-import { type Clock, isEngineError, type Term } from "@d-engine/core";
+import type { ExpireCommand } from "@d-engine/codec";
+import { type Clock, invariant, isEngineError, type Term } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import type { Counters } from "../driver/metrics/metrics.js";
 import type { ElectionRenewalSetup } from "./election-renewal.js";
+import type { ExpiryLoad } from "./expiry.js";
 import { HistoryAge } from "./history-age.js";
 import { StoreMaintenance } from "./store-maintenance.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
@@ -15,6 +17,7 @@ export interface MaintenanceProposerSetup {
   readonly leadsIn: () => Term | undefined;
   /** Whether history may be compacted, which requires every member to support the command. */
   readonly allowed: () => boolean;
+  readonly load?: () => ExpiryLoad;
   readonly propose: ProposeMaintenance;
   /** Makes a write that leaves nothing behind, so that the revision before it can be compacted. */
   readonly addRevision: () => Promise<unknown>;
@@ -58,6 +61,15 @@ export class MaintenanceProposer {
   get dueMs(): number {
     if (this.#isReclaiming || this.#setup.leadsIn() !== this.#term) return Number.NEGATIVE_INFINITY;
     return this.#maintenance?.dueMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Expires due leases ahead of the sweep. This node must be the leader. */
+  expire(command: ExpireCommand): Promise<void> {
+    const { leadsIn, time } = this.#setup;
+    const term = leadsIn();
+    if (term !== this.#term) this.#begin(term);
+    invariant(this.#maintenance !== undefined, "only a leader expires leases");
+    return this.#maintenance.expire(command, time.nowMs());
   }
 
   #begin(term: Term | undefined): void {

@@ -1,8 +1,8 @@
-import type { CompactCommand } from "@d-engine/codec";
+import type { CompactCommand, ExpireCommand } from "@d-engine/codec";
 import type { Clock } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import { ElectionRenewal, type ElectionRenewalSetup } from "./election-renewal.js";
-import { Expiry } from "./expiry.js";
+import { Expiry, type ExpiryLoad } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
 import { stampGapMs } from "./time-entries.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
@@ -18,6 +18,7 @@ export interface StoreMaintenanceSetup {
   /** Clock time at which this node started, or -Infinity if it found no leases then. */
   readonly resumedMs: number;
   readonly allowed: () => boolean;
+  readonly load?: () => ExpiryLoad;
   readonly propose: ProposeMaintenance;
   readonly addRevision: () => Promise<unknown>;
   readonly renewal: ElectionRenewalSetup;
@@ -35,9 +36,18 @@ export class StoreMaintenance {
   constructor(setup: StoreMaintenanceSetup) {
     this.#setup = setup;
     this.#renewal = new ElectionRenewal(setup.renewal, setup.time.nowMs());
-    this.#expiry = new Expiry(setup.store, setup.time, (command, stampMs) =>
-      this.#pausingOnFailure(this.#renewal.expire(command, (due) => setup.propose(due, stampMs))),
+    this.#expiry = new Expiry(
+      setup.store,
+      setup.time,
+      (command, stampMs) => this.expire(command, stampMs),
+      setup.load,
     );
+  }
+
+  /** Proposes the expiry of due leases, but renews those that are owed a renewal. */
+  expire(command: ExpireCommand, stampMs: number): Promise<void> {
+    const propose = (due: ExpireCommand) => this.#setup.propose(due, stampMs);
+    return this.#pausingOnFailure(this.#renewal.expire(command, propose));
   }
 
   tick(): void {

@@ -1,6 +1,6 @@
 import type { CancelSignal } from "@d-engine/core";
 import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
-import type { RevisionEvents } from "@d-engine/kv";
+import { type KeyRange, lowestByte, type RevisionEvents } from "@d-engine/kv";
 import { notServing } from "../driver/driver-errors.js";
 import { isUnreadableState } from "../driver/unreadable-state.js";
 import { CatchUp } from "./catch-up.js";
@@ -117,6 +117,12 @@ export class WatchHub implements WatchOwner {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** Yields the keys of each open watch. @internal */
+  *ranges(): Generator<KeyRange, void> {
+    for (const { span } of this.#watches)
+      yield span.kind === "key" ? { from: span.key, to: span.key + lowestByte } : span;
   }
 
   metrics(): WatchMetrics {

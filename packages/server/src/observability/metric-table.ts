@@ -273,6 +273,11 @@ export const METRICS: readonly MetricRow[] = [
     ({ driver }) => driver.expiries,
   ),
   counter(
+    "expiry_waits_total",
+    "calls that waited for expired keys to be found or removed",
+    ({ driver }) => driver.expiryWaits,
+  ),
+  counter(
     "lease_standby_renewals_total",
     "due leases that were kept because their process was busy, or waiting for a host",
     ({ standbyRenewals }) => standbyRenewals ?? 0,

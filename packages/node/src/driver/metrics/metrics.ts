@@ -12,6 +12,8 @@ export class Counters {
   proposalsRefused = 0;
   /** Commands that the leader proposed to expire leases. */
   expiries = 0;
+  /** Calls that had to wait for the removal of expired keys, or for a search for them. */
+  expiryWaits = 0;
   /** Commands that the leader proposed only to record the cluster time. */
   timeEntries = 0;
   /** Commands that the leader proposed for automatic history compaction. */
