@@ -65,7 +65,7 @@ export {
   type LeaseStatus,
   type TimeToLiveOptions,
 } from "./api/kv/lease.js";
-export type { KeyRange, RangeOptions } from "./api/kv/range.js";
+export type { KeyRange, PagesOptions, RangeOptions } from "./api/kv/range.js";
 export { Txn, type TxnResult } from "./api/kv/txn.js";
 export type { Test, TxnBranch, TxnCondition, TxnStep, TxnStepResult } from "./api/kv/txn-steps.js";
 export { ClientSession } from "./api/sessions/client-session.js";

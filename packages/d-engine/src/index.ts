@@ -29,6 +29,7 @@ export type {
   MembersChanged,
   MembershipSnapshot,
   NewMember,
+  PagesOptions,
   PutOptions,
   PutResult,
   RangeOptions,

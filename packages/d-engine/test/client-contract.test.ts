@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
+import type { PagesOptions } from "@d-engine/client";
 import { connect, type EngineClient, type Watch, type WatchEvent } from "@d-engine/client";
 import { ThreadClient, ThreadLink } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -188,6 +189,26 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
       await client.put(`${at}f`, "2");
     }
     expect(seen).toEqual(["a1", "b1", "c1", "d1", "e1"]);
+  });
+
+  it("continues pages after a compaction with sameRevision: false, which the error names", async () => {
+    const at = fresh();
+    for (const key of ["a", "b", "c"]) await client.put(at + key, "1");
+    const rewrite = async (options: PagesOptions) => {
+      let seen = "";
+      for await (const { entries } of client.pages({ prefix: at }, { limit: 1, ...options })) {
+        seen += text(entries[0]!.key).slice(at.length);
+        await client.compact((await client.put(entries[0]!.key, "2")).revision);
+      }
+      return seen;
+    };
+    expect(await rewrite({ sameRevision: false })).toBe("abc");
+    expect(await rewrite({ sameRevision: false, order: "descending" })).toBe("cba");
+    const message = expect.stringContaining("sameRevision: false");
+    await expect(rewrite({})).rejects.toMatchObject({ code: "COMPACTED", message });
+    await expect(rewrite({ sameRevision: false, revision: 1 })).rejects.toThrow(
+      "cannot be combined",
+    );
   });
 
   it("reads past revisions and rejects future ones", async () => {

@@ -119,6 +119,14 @@ describe("delete with a prefix or range", () => {
     const none = await run("delete", "d/", "--range-end", "d0", "--json");
     expect(none).toMatchObject({ code: 3, out: '{"deleted":0}\n' });
   });
+
+  it("deletes about 2 MiB per revision with --batches, and no other key", async () => {
+    for (const at of [1, 2, 3, 4]) await run("put", `e/${at}`, "v".repeat(900_000));
+    const before = await revisionOf("put", "e0", "x");
+    expect(await json("del", "e/", "--prefix", "--batches")).toEqual({ deleted: 4 });
+    expect(await revisionOf("put", "after", "x")).toBe(before + 3);
+    expect(await run("del", "e/", "--prefix", "--batches")).toMatchObject({ code: 3 });
+  });
 });
 
 describe("compact", () => {

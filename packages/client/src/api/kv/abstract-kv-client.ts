@@ -1,5 +1,5 @@
 import type { KvCommand, KvQuery, KvQueryResult, LeasePutCommand } from "@d-engine/codec";
-import { type Clock, EngineError, type NodeId } from "@d-engine/core";
+import { type Clock, EngineError, isEngineError, type NodeId } from "@d-engine/core";
 import { declareOptions } from "../arguments/declare-call.js";
 import {
   type Bytes,
@@ -34,9 +34,11 @@ import {
 } from "./lease.js";
 import { LeaseTime } from "./lease-time.js";
 import {
+  checkPages,
   checkRange,
   type KeyRange,
   nextPage,
+  type PagesOptions,
   type RangeOptions,
   rangeQuery,
   toRangeResult,
@@ -191,9 +193,15 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     return toRangeResult(query, await traced(this.query(query, options), options));
   }
 
-  async *pages(selection: KeySelection, given?: RangeOptions): AsyncGenerator<KeyRange, undefined> {
-    checkRange(given);
-    const options = given ?? {};
+  async *pages(selection: KeySelection, given?: PagesOptions): AsyncGenerator<KeyRange, undefined> {
+    checkPages(given);
+    const { sameRevision, ...options } = given ?? {};
+    const isLatest = options.revision === undefined;
+    if (sameRevision === false && !isLatest)
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "sameRevision: false cannot be combined with revision",
+      );
     let query = options.countOnly ? undefined : rangeQuery(selection, options);
     if (query === undefined) {
       throw new EngineError(
@@ -206,9 +214,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       throw new EngineError("INVALID_REQUEST", message);
     }
     while (query !== undefined) {
-      const page = toRangeResult(query, await traced(this.query(query, options), options));
+      let reading = this.query(query, options);
+      if (isLatest && query.revision !== 0) reading = reading.catch(adviseOnCompacted);
+      const page = toRangeResult(query, await traced(reading, options));
       yield page;
-      query = nextPage(query, page);
+      query = nextPage(query, page, sameRevision === false ? 0 : page.revision);
     }
   }
 
@@ -319,6 +329,16 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     );
     return { revision };
   }
+}
+
+function adviseOnCompacted(cause: unknown): never {
+  if (!isEngineError(cause, "COMPACTED")) throw cause;
+  const message = `${cause.message}; to read each page at the latest revision, pass sameRevision: false to pages()`;
+  const { oldestRevision } = cause;
+  throw new EngineError("COMPACTED", message, {
+    cause,
+    ...(oldestRevision !== undefined && { oldestRevision }),
+  });
 }
 
 /** Maximum number of open leases per client. */

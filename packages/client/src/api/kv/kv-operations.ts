@@ -4,7 +4,7 @@ import type { ClientSession } from "../sessions/client-session.js";
 import type { SessionOptions } from "../sessions/session-options.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import type { GrantOptions, Lease, LeaseStatus, TimeToLiveOptions } from "./lease.js";
-import type { KeyRange, RangeOptions } from "./range.js";
+import type { KeyRange, PagesOptions, RangeOptions } from "./range.js";
 import type { Txn } from "./txn.js";
 
 /** Operations beyond single keys: ranges, historical reads, transactions, leases and watches. */
@@ -20,14 +20,16 @@ export interface KvOperations {
   range(selection: KeySelection, options?: RangeOptions): Promise<KeyRange>;
   /**
    * Reads a large range in pages of `limit` keys, or as many as fit in one response. All pages are
-   * read at the same revision. Each page is a separate call with its own timeout.
+   * read at the same revision, unless `sameRevision` is `false`. Each page is a separate call with its
+   * own timeout.
    *
+   * @throws EngineError `COMPACTED` if later writes have pushed that revision out of the history
    * @example
    * for await (const { entries } of client.pages({ prefix: "user/" }, { limit: 500 })) {
    *   console.log(`read ${entries.length} keys`);
    * }
    */
-  pages(selection: KeySelection, options?: RangeOptions): AsyncGenerator<KeyRange, undefined>;
+  pages(selection: KeySelection, options?: PagesOptions): AsyncGenerator<KeyRange, undefined>;
   /**
    * Starts a transaction that compares keys and then writes. For a transaction that you write as a
    * function, use `transact`.

@@ -51,6 +51,18 @@ export interface RangeOptions extends RangeShape, ReadOptions {
   readonly maxModRevision?: number;
 }
 
+/** Options for `pages`. */
+export interface PagesOptions extends RangeOptions {
+  /**
+   * Whether all pages are read at the revision of the first. Pass `false` for a long loop, or one that
+   * rewrites what it reads. Each page then shows the latest state after the last key of the page before.
+   * No key appears twice, and a key that exists throughout appears once. A key that is added meanwhile
+   * appears only if the loop has yet to reach it. `false` cannot be combined with `revision`.
+   * @defaultValue true
+   */
+  readonly sameRevision?: boolean;
+}
+
 /** @internal */
 export const SHAPE_CHECKS: FieldChecks<RangeShape> = {
   limit: isInteger,
@@ -59,8 +71,7 @@ export const SHAPE_CHECKS: FieldChecks<RangeShape> = {
   countOnly: isBoolean,
 };
 
-/** @internal */
-export const checkRange = declareOptions<RangeOptions>("range", {
+const rangeChecks: FieldChecks<RangeOptions> = {
   ...READ_CHECKS,
   ...SHAPE_CHECKS,
   revision: isInteger,
@@ -69,6 +80,14 @@ export const checkRange = declareOptions<RangeOptions>("range", {
   maxCreateRevision: isInteger,
   minModRevision: isInteger,
   maxModRevision: isInteger,
+};
+
+/** @internal */
+export const checkRange = declareOptions<RangeOptions>("range", rangeChecks);
+/** @internal */
+export const checkPages = declareOptions<PagesOptions>("pages", {
+  ...rangeChecks,
+  sameRevision: isBoolean,
 });
 
 /** The result of a range read, at a single revision. */
@@ -182,14 +201,14 @@ function recordOf({ key, value, createRevision, modRevision, version, lease }: K
   };
 }
 
-/** Returns the query for the next page at the same revision, or `undefined` after the last page. */
+/** Returns the query for the next page, or `undefined` after the last. Revision 0 is the latest. */
 export function nextPage(
   query: SelectiveRangeQuery,
   page: KeyRange,
+  revision = page.revision,
 ): SelectiveRangeQuery | undefined {
   const last = page.entries.at(-1);
   if (!page.more || last === undefined) return undefined;
-  const { revision } = page;
   if (query.descending) return { ...query, rangeEnd: last.key, revision };
   const key = new Uint8Array(last.key.length + 1); // the smallest key after `last.key`
   key.set(last.key);

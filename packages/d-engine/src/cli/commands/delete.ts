@@ -1,3 +1,5 @@
+import type { EngineClient, KeySelection } from "@d-engine/client";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
@@ -5,14 +7,19 @@ import type { Finish } from "../finish.js";
 import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.js";
 import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
 
-interface DeleteCommandOptions extends RemoteOptions, KeyOptions {}
+interface DeleteCommandOptions extends RemoteOptions, KeyOptions {
+  readonly batches?: boolean;
+}
 
 const EXAMPLES = `
 Examples:
   d-engine delete greeting
   d-engine del config/ --prefix
+  d-engine del cache/ --prefix --batches
 
-Multiple keys are deleted atomically, at one revision. The exit code is 3 if no key matched.`;
+Up to 100,000 keys are deleted atomically, at one revision. With --batches, there is no limit, but
+other clients see the keys go in steps, and keys that they add meanwhile may stay.
+The exit code is 3 if no key matched.`;
 
 export function addDeleteCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
@@ -20,7 +27,9 @@ export function addDeleteCommand(program: Command, io: CliIo, finish: Finish): v
     .alias("del")
     .description("delete a key, or all keys with a prefix or in a range")
     .argument("<key>");
-  addRemoteOptions(addKeyOptions(command))
+  addRemoteOptions(
+    addKeyOptions(command).option("--batches", "delete any number of keys, about 2 MiB at a time"),
+  )
     .addHelpText("after", EXAMPLES)
     .action((key: string, options: DeleteCommandOptions) =>
       finish("writes", options, () =>
@@ -44,9 +53,43 @@ async function deleteRange(
   io: CliIo,
 ): Promise<ExitCode> {
   const selection = selectionOf(key, options);
-  const deleted = await withClient(options, (client) => client.deleteRange(selection));
+  const deleted = await withClient(options, (client) =>
+    options.batches
+      ? deleteInBatches(client, selection, io)
+      : client.deleteRange(selection).catch(adviseBatches),
+  );
   if (options.json) io.out(`${JSON.stringify({ deleted })}\n`);
   else if (deleted > 0) io.out(`deleted ${deleted} ${deleted === 1 ? "key" : "keys"}\n`);
   else io.err("d-engine: no matching keys");
   return deleted > 0 ? EXIT.ok : EXIT.negative;
+}
+
+function adviseBatches(cause: unknown): never {
+  if (!isEngineError(cause, "INVALID_REQUEST") || !cause.message.includes("smaller ranges"))
+    throw cause;
+  throw new EngineError(cause.code, `${cause.message}, or add --batches`, { cause });
+}
+
+/** Reads the values too, because the size of a page is what limits a batch in bytes. */
+async function deleteInBatches(
+  client: EngineClient,
+  selection: KeySelection,
+  io: CliIo,
+): Promise<number> {
+  const paging = { limit: 5_000, sameRevision: false, consistency: "linearizable" } as const;
+  let deleted = 0;
+  try {
+    for await (const { entries } of client.pages(selection, paging)) {
+      if (entries.length === 0) break;
+      const end = Buffer.concat([entries.at(-1)!.key, Uint8Array.of(0)]);
+      deleted += await client.deleteRange({ start: entries[0]!.key, end });
+    }
+  } catch (error) {
+    if (deleted > 0)
+      io.err(
+        `d-engine: ${deleted} keys were deleted before a batch failed; run the command again for the rest`,
+      );
+    throw error;
+  }
+  return deleted;
 }
