@@ -128,6 +128,7 @@ export class EtcdNode {
     this.checkAnswerSize(response.body.length + (response.rest?.bytes ?? 0), hint);
     const { rest } = response;
     if (rest === undefined) return response;
+    this.node.store.keepFiles();
     return { ...response, rest: { ...rest, pieces: this.holdingViews(rest.pieces) } };
   }
 

@@ -99,8 +99,7 @@ export class Bed implements EtcdLike {
     this.http = api.http;
   }
 
-  static async start(): Promise<Bed> {
-    const store = new KvStateMachine();
+  static async start(store = new KvStateMachine()): Promise<Bed> {
     return new Bed(await startLeader({ store }));
   }
 

@@ -351,6 +351,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    */
   query(query: KvQuery, bytesMax: number, nowMs: number = this.lastStampMs): KvQueryResult {
     invariant(this.#inProgress === undefined, "query attempted while a command is partly applied");
+    if ("defersValues" in query) this.keepFiles();
     return answerQuery(this.#store, query, bytesMax, nowMs);
   }
 
@@ -373,7 +374,10 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     const source: RangeSource = {
       revision: this.revision,
       view: () => this.view().state,
-      past: (revision: number) => recordsAt(this.readSource, revision),
+      past: (revision: number) => {
+        if ("defersValues" in query) this.keepFiles();
+        return recordsAt(this.readSource, revision);
+      },
       count: (span) => this.#store.records.count(spanRange(span)),
       answer: (part: KvQuery, left: number) => this.query(part, left, nowMs),
     };
@@ -394,6 +398,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
       throw new EngineError(code, message);
     }
     history.visit(from, to ?? revision + 1, visit);
+  }
+
+  /** Returns the events of a revision that is complete and not compacted, unread. @internal */
+  eventsOf(revision: number): RevisionEvents {
+    return this.#store.history.eventsOf(revision);
   }
 
   /**
@@ -529,6 +538,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Returns an immutable view in microseconds. Later writes copy the pages that they change. */
   view(): KvView<IndexedState> {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
+  }
+
+  /** Keeps the current files for a few seconds, as the use of a view does. @internal */
+  keepFiles(): void {
+    this.#store.forest.space.pin.idleTicks = 0;
   }
 
   /** Calls `KvView.hold` for all views in use, for a reader that does not know its own. @internal */

@@ -4,6 +4,9 @@ export type InParts<Result> = Generator<undefined, Result, undefined>;
 /** Keys to change per step, about a millisecond of work. */
 export const PART_KEYS = 256;
 
+/** Bytes of values to read per step. They may be on disk, and are in memory until the step ends. */
+export const PART_BYTES = 2 * 1024 * 1024;
+
 /** Runs all steps synchronously and returns the result. */
 export function runToCompletion<Result>(parts: InParts<Result>): Result {
   for (;;) {

@@ -104,6 +104,7 @@ function needsLongScan(
   { descending }: SelectiveRangeQuery,
   { sortTarget }: RangeSelection,
 ): boolean {
+  if (sortTarget === "value") return true;
   const isNewest = descending && (sortTarget === "createRevision" || sortTarget === "modRevision");
   return count > (isNewest ? 40 * QUERY_PART_KEYS : QUERY_PART_KEYS);
 }

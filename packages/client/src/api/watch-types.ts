@@ -53,7 +53,8 @@ export interface WatchOptions extends Pick<CallOptions, "signal"> {
    */
   readonly fromRevision?: number;
   /**
-   * Whether events include the previous record.
+   * Whether events include the previous record. If one write replaces or deletes more than 64 MiB of
+   * watched values, the watch then ends with `COMPACTED` instead of loading them all.
    * @defaultValue false
    */
   readonly previous?: boolean;

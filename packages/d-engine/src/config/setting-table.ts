@@ -138,7 +138,8 @@ export const SECTIONS = {
   },
   "raft.watch": {
     watchesMax: "maximum number of open watches; further watches are rejected with RATE_LIMITED",
-    watchEventsMax: "maximum number of unread events per watch; a single revision may exceed it",
+    watchEventsMax:
+      "maximum number of unread events per watch; a single revision may exceed it, with up to 64 MiB of previous values",
     watchBytesMax: "maximum bytes of unread events per watch; a single revision may exceed it",
     watchSliceEvents:
       "number of historical events replayed to a watch before yielding to other work",

@@ -109,6 +109,7 @@ function workOf(
 function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;
+  if (query.selection?.sortTarget === "value") return Number.POSITIVE_INFINITY;
   const limit = query.limit === 0 || query.selection ? Number.POSITIVE_INFINITY : query.limit;
   // Counting the keys at a past revision examines every event since then.
   if (isPast(query, store)) return Math.max(limit, PART_PAIRS / 2);

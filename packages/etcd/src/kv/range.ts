@@ -14,7 +14,7 @@ import { LISTED_PAIRS_MAX, tooManyListed } from "./answer-limits.js";
 import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { queryRange, RangePages } from "./range-pages.js";
 import { checkRange } from "./range-query.js";
-import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
+import { deferringValues, type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
 /** A range up to this size is read once, into a list. A larger one is read in pages, twice. */
 const listedBytesMax = 4 * 1024 * 1024;
@@ -37,9 +37,13 @@ export function serveRange(etcd: EtcdNode): ServeUnary {
       if (Math.min(query.limit || result.count, result.count) > LISTED_PAIRS_MAX) {
         throw tooManyListed("sort it by key, or ask for fewer with a limit");
       }
-      result = await queryRange(etcd, query, { ...options, bytesMax: Number.POSITIVE_INFINITY });
+      result = await queryRange(etcd, deferringValues(query), {
+        ...options,
+        bytesMax: Number.POSITIVE_INFINITY,
+      });
+    } else {
+      call.reserve?.(Math.min(queryAnswerBytes(result), STREAMED_ANSWER_BYTES));
     }
-    call.reserve?.(Math.min(queryAnswerBytes(result), STREAMED_ANSWER_BYTES));
     // The header carries the current revision, even for a read of a past one.
     const revision = query.revision === 0 ? result.revision : node.store.revision;
     const { entries: found, count, more } = answer?.(result) ?? result;

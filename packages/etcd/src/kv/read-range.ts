@@ -1,4 +1,5 @@
 import type { KvPair, RangeResult, SelectiveRangeQuery } from "@d-engine/codec";
+import type { DeferringQuery } from "@d-engine/kv/internal";
 import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
 import { rangeQueryOf, sortTargetOf } from "./range-query.js";
 
@@ -6,7 +7,7 @@ import { rangeQueryOf, sortTargetOf } from "./range-query.js";
 export type RangeFound = Pick<RangeResult, "entries" | "count" | "more">;
 
 export interface RangeReading {
-  readonly query: SelectiveRangeQuery;
+  readonly query: SelectiveRangeQuery & DeferringQuery;
   /** Converts the query's result to the response, if they differ. */
   answer?(found: RangeFound): RangeFound;
 }
@@ -29,7 +30,12 @@ export function readingOf(request: RangeRequest): RangeReading {
   if (!isOfFirst) return { query };
   const { selection: _, ...plain } = query;
   return {
-    query: { ...plain, limit: limit + 1, keysOnly: keysOnly && target !== "value" },
+    query: {
+      ...plain,
+      limit: limit + 1,
+      keysOnly: keysOnly && target !== "value",
+      ...(target === "value" && { defersValues: false }),
+    },
     answer: ({ entries, count }) => {
       const sorted = [...entries].sort((a, b) =>
         target === "value" ? Buffer.compare(a.value, b.value) : a[target] - b[target],
@@ -38,6 +44,11 @@ export function readingOf(request: RangeRequest): RangeReading {
       return { entries: shown, count, more: entries.length > limit };
     },
   };
+}
+
+/** Leaves large values on disk until the response is sent, unless `answer` must sort by them. */
+export function deferringValues(query: SelectiveRangeQuery): RangeReading["query"] {
+  return { defersValues: true, ...query };
 }
 
 function withoutValue(pair: KvPair): KvPair {

@@ -3,7 +3,6 @@ import { invariant } from "@d-engine/core";
 import {
   answerRange,
   type InParts,
-  pairOf,
   type ReadSource,
   type RecordReader,
   RecordsWithin,
@@ -11,11 +10,12 @@ import {
   readRecords,
   recordsInParts,
 } from "@d-engine/kv";
+import { deferredPairOf } from "@d-engine/kv/internal";
 import type { RangeRequest, RequestOp, TxnRequest } from "@d-engine/proto/etcd";
 import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.js";
 import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.js";
 import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.js";
-import { type RangeFound, readingOf } from "./read-range.js";
+import { deferringValues, type RangeFound, readingOf } from "./read-range.js";
 
 /** Building one operation's response costs as much as encoding this many key-value pairs. */
 export const OPERATION_PAIRS = 4;
@@ -156,9 +156,9 @@ export class TxnComposer {
   }
 }
 
-/** Lowers a query's limit to at most `pairsMax`. */
+/** Lowers a query's limit to at most `pairsMax`, and defers its values. */
 export function limitedTo(query: SelectiveRangeQuery, pairsMax: number): SelectiveRangeQuery {
-  return { ...query, limit: Math.min(query.limit || pairsMax, pairsMax) };
+  return { ...deferringValues(query), limit: Math.min(query.limit || pairsMax, pairsMax) };
 }
 
 /** Whether a range reads a revision older than the transaction's. */
@@ -177,7 +177,7 @@ export function* previousPairs(
 ): Generator<KvPair, void> {
   for (let at = from; at < to; at++) {
     const { key, previous } = events!.event(at);
-    if (previous !== undefined) yield pairOf(key, previous, false);
+    if (previous !== undefined) yield deferredPairOf(key, previous);
   }
 }
 

@@ -1,9 +1,10 @@
 import type { KvPair } from "@d-engine/codec";
 import { isAlias, type LeaseNames } from "@d-engine/kv";
+import type { ListedPair } from "@d-engine/kv/internal";
 import type { KvAnswer, Pairs } from "./kv-answers.js";
 
 /** A key-value pair as etcd clients see it. */
-export interface EtcdPair extends KvPair {
+export interface EtcdPair extends ListedPair {
   /** The lease ID that etcd clients use, if it differs from the native ID. */
   readonly leaseAlias?: bigint;
 }

@@ -52,7 +52,7 @@ export function pairSize(pair: EtcdPair): number {
     numberSize(pair.createRevision) +
     numberSize(pair.modRevision) +
     numberSize(pair.version) +
-    bytesSize(pair.value) +
+    bytesSize(pair.stored ?? pair.value) +
     leaseSize(pair)
   );
 }
@@ -62,7 +62,7 @@ export function writePair(writer: Writer, pair: EtcdPair): void {
   writeNumber(writer, 0x10, pair.createRevision);
   writeNumber(writer, 0x18, pair.modRevision);
   writeNumber(writer, 0x20, pair.version);
-  writeBytes(writer, 0x2a, pair.value);
+  writeBytes(writer, 0x2a, pair.stored?.read() ?? pair.value);
   writeLease(writer, pair);
 }
 
@@ -94,7 +94,7 @@ export function writePairs(writer: Writer, tag: number, pairs: readonly EtcdPair
   }
 }
 
-function bytesSize(bytes: Uint8Array): number {
+function bytesSize(bytes: { readonly length: number }): number {
   return bytes.length === 0 ? 0 : nestedSize(bytes.length);
 }
 

@@ -35,12 +35,12 @@ export function* measurePairs(
 }
 
 /** Splits pairs into batches that each make one piece. */
-export function* batchesOf(pairs: Iterable<KvPair>): Generator<readonly KvPair[], void> {
+export function* batchesOf(pairs: Iterable<EtcdPair>): Generator<readonly KvPair[], void> {
   let batch: KvPair[] = [];
   let bytes = 0;
   for (const pair of pairs) {
     batch.push(pair);
-    bytes += pair.key.length + pair.value.length;
+    bytes += pair.key.length + (pair.stored ?? pair.value).length;
     if (batch.length < PART_PAIRS && bytes < PIECE_BYTES) continue;
     yield batch;
     batch = [];

@@ -226,10 +226,14 @@ export class EventLog implements EventTrees {
     return left >= 0;
   }
 
-  #indexOf(revision: number): RevisionIndex {
+  eventsOf(revision: number): RevisionEvents {
     const first = this.positionOf(revision).ordinal;
     const length = this.positionOf(revision + 1).ordinal - first;
-    const index = new RevisionIndex(new StoredRevision(this, revision, first, length));
+    return new StoredRevision(this, revision, first, length);
+  }
+
+  #indexOf(revision: number): RevisionIndex {
+    const index = new RevisionIndex(this.eventsOf(revision));
     const [oldest] = this.#indexes.keys();
     if (this.#indexes.size === indexesMax && oldest !== undefined) this.#indexes.delete(oldest);
     this.#indexes.set(revision, index);

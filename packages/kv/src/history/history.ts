@@ -214,6 +214,11 @@ export class History implements HistoryEvents {
     return this.#log.latest();
   }
 
+  /** Returns the events of a revision that is not compacted. @internal */
+  eventsOf(revision: number): RevisionEvents {
+    return this.#log.eventsOf(revision);
+  }
+
   /** Returns the first revision after `revision` that deleted a key. */
   firstDelete(key: string, revision: number): number | undefined {
     for (const change of this.#presence.of(key, revision))

@@ -8,6 +8,7 @@ import {
 import { visibleLease } from "../leases/lease.js";
 import { spanRange } from "../prefix-range.js";
 import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
+import { LazyRecord } from "../records/record-parts.js";
 import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 
 /**
@@ -29,7 +30,7 @@ export function readRange(
   const entriesMax = Math.min(count, query.limit === 0 ? count : query.limit);
   let bytes = 0;
   const visit: RecordVisitor = (key, record) => {
-    const entry = pairOf(key, record, query.keysOnly);
+    const entry = pairFor(key, record, query);
     entries.push(entry);
     bytes += entryBytes(entry);
     return entries.length < entriesMax && bytes < bytesMax;
@@ -45,14 +46,15 @@ export function readRange(
 function readKey(
   records: RecordReader,
   revision: number,
-  { key, countOnly, keysOnly }: RangeQuery,
+  query: RangeQuery,
   bytesMax: number,
 ): RangeResult {
+  const { key, countOnly } = query;
   const name = keyToString(key);
   const record = records.get(name);
   if (record === undefined) return { entries: [], count: 0, more: false, revision };
   if (countOnly || bytesMax <= 0) return { entries: [], count: 1, more: !countOnly, revision };
-  return { entries: [pairOf(name, record, keysOnly)], count: 1, more: false, revision };
+  return { entries: [pairFor(name, record, query)], count: 1, more: false, revision };
 }
 
 /** Returns an entry's size for the purpose of the result size limit. */
@@ -61,7 +63,7 @@ export function entryBytes({ key, value }: KvPair): number {
 }
 
 /** Upper bound on an entry's numeric fields and framing. */
-const entryAllowance = 48;
+export const entryAllowance = 48;
 
 /** Converts a record to the key-value pair that queries return. */
 export function pairOf(key: string, record: KvRecord, keysOnly: boolean): KvPair {
@@ -69,6 +71,34 @@ export function pairOf(key: string, record: KvRecord, keysOnly: boolean): KvPair
   const lease = visibleLease(record.lease);
   const value = keysOnly || valueBytes(record) === 0 ? noBytes : recordValue(record);
   return { key: stringToKey(key), value, createRevision, modRevision, version, lease };
+}
+
+/** A pair whose value may still be on disk. If so, it has `stored`, and its `value` is empty. */
+export interface ListedPair extends KvPair {
+  readonly stored?: { readonly length: number; read(): Uint8Array };
+}
+
+export interface DeferringQuery {
+  /**
+   * Makes the result's entries `ListedPair`s, for a response that is sent in pieces. Call
+   * `KvStateMachine.holdViews` within a few seconds, to keep their values readable.
+   */
+  readonly defersValues?: boolean;
+}
+
+/** Like `pairOf`, but leaves a large value on disk. */
+export function deferredPairOf(key: string, record: KvRecord): ListedPair {
+  if (!(record instanceof LazyRecord)) return pairOf(key, record, false);
+  return { ...pairOf(key, record, true), stored: { length: record.to, read: () => record.read() } };
+}
+
+/** Converts a record to the pair that `query` asks for. */
+export function pairFor(
+  key: string,
+  record: KvRecord,
+  { keysOnly, defersValues }: RangeQuery & DeferringQuery,
+): ListedPair {
+  return defersValues && !keysOnly ? deferredPairOf(key, record) : pairOf(key, record, keysOnly);
 }
 
 const noBytes = new Uint8Array(0);

@@ -3,13 +3,15 @@ import type {
   RangeSelection,
   SelectedRangeResult,
   SelectiveRangeQuery,
+  SortTarget,
 } from "@d-engine/codec";
-import { compareBytes } from "../compare-bytes.js";
 import type { History } from "../history/history.js";
+import { runToCompletion } from "../parts.js";
 import { compareKeys, type KeyRange, spanRange } from "../prefix-range.js";
-import { type KvRecord, recordValue } from "../records/record.js";
+import type { KvRecord } from "../records/record.js";
 import type { RecordReader } from "../records/record-reader.js";
-import { entryBytes, pairOf, readRange } from "./read-range.js";
+import { entryBytes, pairFor, readRange } from "./read-range.js";
+import { isSelected, selectInParts } from "./select-in-parts.js";
 
 /** The records to read and their revision. */
 export interface SelectionSource {
@@ -46,15 +48,20 @@ export function selectRange(
   const count = records.count(range);
   const entries: KvPair[] = [];
   if (query.countOnly) return { entries, count, more: false, revision, selected: true };
+  const { sortTarget } = selection;
+  if (sortTarget === "value")
+    return runToCompletion(
+      selectInParts({ revision, records: () => records }, query, selection, bytesMax),
+    );
   const limit = query.limit === 0 ? count : Math.min(count, query.limit);
-  const order = orderOf(selection, query.descending);
+  const order = orderOf(sortTarget, query.descending);
   const newest = query.descending ? newestOf(source, range, selection, limit + 1) : undefined;
   // Fetch one extra record to know whether there are more.
   const found = newest?.sort(order) ?? bestOf(records, range, selection, order, limit + 1);
   let bytes = 0;
   for (const [key, record] of found) {
     if (entries.length === limit || bytes >= bytesMax) break;
-    const entry = pairOf(key, record, query.keysOnly);
+    const entry = pairFor(key, record, query);
     entries.push(entry);
     bytes += entryBytes(entry);
   }
@@ -117,26 +124,11 @@ function newestOf(
   return isDone ? found : undefined;
 }
 
-export function isSelected(
-  { modRevision, createRevision }: KvRecord,
-  selection: RangeSelection,
-): boolean {
-  return (
-    modRevision >= (selection.minModRevision ?? 0) &&
-    modRevision <= (selection.maxModRevision ?? Number.POSITIVE_INFINITY) &&
-    createRevision >= (selection.minCreateRevision ?? 0) &&
-    createRevision <= (selection.maxCreateRevision ?? Number.POSITIVE_INFINITY)
-  );
-}
-
 /** Builds the comparator. Ties are broken by key, and `descending` reverses the whole order. */
-function orderOf({ sortTarget }: RangeSelection, descending: boolean) {
+function orderOf(sortTarget: Exclude<SortTarget, "value">, descending: boolean) {
   const ascending = (a: Found, b: Found): number => {
     if (sortTarget === "key") return compareKeys(a[0], b[0]);
-    const order =
-      sortTarget === "value"
-        ? compareBytes(recordValue(a[1]), recordValue(b[1]))
-        : a[1][sortTarget] - b[1][sortTarget];
+    const order = a[1][sortTarget] - b[1][sortTarget];
     return order === 0 ? compareKeys(a[0], b[0]) : order;
   };
   return descending ? (a: Found, b: Found) => ascending(b, a) : ascending;

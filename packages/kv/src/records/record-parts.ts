@@ -125,7 +125,7 @@ export class RecordParts implements RecordNumbers {
   }
 }
 
-class LazyRecord implements KvRecord {
+export class LazyRecord implements KvRecord {
   readonly from = 0;
   readonly to: number;
   readonly createRevision: number;
@@ -149,8 +149,13 @@ class LazyRecord implements KvRecord {
   }
 
   get memory(): ArrayBufferLike {
-    this.#memory ??= this.#pager.value(this.#value, this.#isCold).buffer;
+    this.#memory ??= this.read().buffer;
     return this.#memory;
+  }
+
+  /** Reads the value without keeping it. */
+  read(): Uint8Array {
+    return this.#pager.value(this.#value, this.#isCold);
   }
 }
 

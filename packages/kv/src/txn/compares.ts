@@ -7,7 +7,7 @@ import { visibleLease } from "../leases/lease.js";
 import type { LeaseTable } from "../leases/lease-table.js";
 import type { InParts } from "../parts.js";
 import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
-import { type KvRecord, recordValue } from "../records/record.js";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
 import type { RecordReader } from "../records/record-reader.js";
 
 /** Keys that range compares examine between two yields: about a millisecond of work. */
@@ -64,7 +64,7 @@ function* allHold(
   compare: Compare,
   work: CompareWork,
 ): InParts<boolean> {
-  // Long values take longer to compare.
+  // Long values take longer to compare, and to read from disk.
   const weight = 1 + (compare.value.length >>> 7);
   let holds = true;
   for (let from: string | undefined = range.from; ; ) {
@@ -72,7 +72,7 @@ function* allHold(
     from = undefined;
     source.records.walk(rest, (key, record) => {
       holds = recordHolds(source, record, compare);
-      work.keys += weight;
+      work.keys += weight + (readsValue(record, compare) ? valueBytes(record) >>> 9 : 0);
       if (work.keys >= partKeys) from = key + lowestByte;
       return holds && from === undefined;
     });
@@ -136,9 +136,15 @@ function recordHolds(
     return satisfies(held === alias ? 0 : held > alias ? 1 : -1, result);
   }
   if (target !== "value") return satisfies(numberOf(record, target) - compare.number, result);
-  return (
-    record !== undefined && satisfies(compareBytes(recordValue(record), compare.value), result)
-  );
+  if (record === undefined) return false;
+  if (!readsValue(record, compare)) return result === "notEqual";
+  return satisfies(compareBytes(recordValue(record), compare.value), result);
+}
+
+/** Values of different lengths are unequal, whatever their bytes are. */
+function readsValue(record: KvRecord, { target, result, value }: Compare): boolean {
+  if (target !== "value") return false;
+  return result === "less" || result === "greater" || valueBytes(record) === value.length;
 }
 
 function numberOf(

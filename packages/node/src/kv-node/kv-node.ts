@@ -34,6 +34,7 @@ import { isUnreadableState } from "../driver/unreadable-state.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
+import { AnswerBytes } from "./answer-bytes.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { EarlyReleases } from "./early-releases.js";
 import { ExpiryGate, type Ranges } from "./expiry-gate.js";
@@ -550,8 +551,15 @@ export class KvNode implements LocalNode {
     options: ReadRequestOptions | undefined,
   ): (Uint8Array | undefined)[] {
     const { store } = this;
-    if (!store.mayHaveWallDeadlines || !this.isEventual(options)) return store.getMulti(keys);
-    return keys.map((key) => this.unexpiredValue(keyToString(key)));
+    const hides = store.mayHaveWallDeadlines && this.isEventual(options);
+    const bytesMax = options?.answerBytesMax;
+    if (!hides && (bytesMax === undefined || keys.length === 1)) return store.getMulti(keys);
+    const size = new AnswerBytes(bytesMax ?? Infinity, "request fewer keys at a time");
+    return keys.map((key) => {
+      const value = hides ? this.unexpiredValue(keyToString(key)) : store.get(key);
+      if (value !== undefined) size.add(key, value);
+      return value;
+    });
   }
 
   /** Returns the ranges that a read of `keys` must find free of expired and released keys. */

@@ -119,6 +119,8 @@ export interface WatchRequestOptions {
 }
 
 export interface ReadRequestOptions extends DriverReadOptions {
+  /** A read of several keys stops with `INVALID_REQUEST` at this size. @internal */
+  readonly answerBytesMax?: number | undefined;
   /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }

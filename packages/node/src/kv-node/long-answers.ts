@@ -1,4 +1,6 @@
-import type { KvStateMachine } from "@d-engine/kv";
+import { keyToString, stringToKey } from "@d-engine/codec";
+import { type KvStateMachine, prefixRange, type RecordReader, recordValue } from "@d-engine/kv";
+import { PART_BYTES } from "@d-engine/kv/internal";
 import { LongRead } from "../driver/reads/pending-read.js";
 import { AnswerBytes } from "./answer-bytes.js";
 
@@ -32,23 +34,30 @@ export function scanAll<Entry>(
   const size = new AnswerBytes(bytesMax, "scan a longer prefix");
   const entries: Entry[] = [];
   /** Reads the next slice. Returns the key to continue after, or `undefined` at the end. */
-  const add = (source: Pick<KvStateMachine, "scanPrefix">, after?: Uint8Array) => {
-    const part = source.scanPrefix(prefix, PART, after);
-    for (const { key, value } of part.entries) {
+  const add = (records: RecordReader, after?: string): string | undefined => {
+    const [keysEnd, bytesEnd] = [entries.length + PART, size.bytes + PART_BYTES];
+    let last = after;
+    let more = false;
+    records.walk(prefixRange(keyToString(prefix), after), (name, record) => {
+      more = entries.length === keysEnd || size.bytes >= bytesEnd;
+      if (more) return false;
+      const [key, value] = [stringToKey(name), recordValue(record)];
       size.add(key, value);
       entries.push(take(key, value));
-    }
-    return part.more ? part.entries.at(-1)?.key : undefined;
+      last = name;
+      return true;
+    });
+    return more ? last : undefined;
   };
   const { revision } = store;
-  const first = add(store);
+  const first = add(store.records ?? store.view().state.records);
   if (first === undefined) return { entries, revision };
   const view = store.view();
   return new LongRead(
     (function* () {
-      for (let after: Uint8Array | undefined = first; after !== undefined; ) {
+      for (let after: string | undefined = first; after !== undefined; ) {
         yield;
-        after = add(view, after);
+        after = add(view.state.records, after);
       }
       return { entries, revision };
     })(),

@@ -22,6 +22,7 @@ export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUn
         caller: call.caller,
         signal: call.cancellation ?? call.signal,
         timeoutMs: call.timeoutMs,
+        answerBytesMax: limits.answerBytesMax,
       });
       const answerBytes = checkedSize(request.keys, values, limits);
       call.reserve?.(answerBytes);

@@ -1,5 +1,5 @@
 import { type Clock, countWork } from "@d-engine/core";
-import type { KvEvent } from "@d-engine/kv";
+import type { KvEvent, RevisionEvents } from "@d-engine/kv";
 import type { HubWatch } from "./hub-watch.js";
 import { comparisonsPerStep, ListedEvents, type RangeEvents } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
@@ -98,6 +98,7 @@ export class CatchUp {
   #walk(): number {
     const { source, sliceEvents, unread } = this.#setup;
     let reached: number | undefined;
+    let long: RevisionEvents | undefined;
     let events: KvEvent[] = [];
     this.#cost = 0;
     const known = unread.large(this.#start);
@@ -121,12 +122,14 @@ export class CatchUp {
         }
       }
       this.#cost += 1;
-      events.push(event);
-      return true;
+      // A long revision is not listed here, because its events hold their small values.
+      if (events.push(event) > sliceEvents) long = source.eventsOf?.(event.revision);
+      return long === undefined;
     });
-    if (events.length > 0) this.#deliver(events);
+    if (long !== undefined) this.#reading.dispatch(long, sliceEvents, this.#offer);
+    else if (events.length > 0) this.#deliver(events);
     countWork("telling watches", this.#cost);
-    return reached ?? source.revision;
+    return long?.revision ?? reached ?? source.revision;
   }
 
   #deliver(events: readonly KvEvent[]): void {

@@ -28,6 +28,8 @@ export interface WatchOwner {
   readonly unread: UnreadEvents;
   taken(watch: HubWatch): void;
   closed(watch: HubWatch): void;
+  /** Ends a watch that cannot be given `revision`. */
+  oversized(watch: HubWatch, revision: number): void;
   wake(watch: HubWatch): void;
 }
 
@@ -156,6 +158,8 @@ export class HubWatch implements LocalWatch {
       this.#owner.wake(this);
       return settledEvents;
     }
+    const { oversizedRevision } = this.#buffer;
+    if (oversizedRevision !== undefined) this.#owner.oversized(this, oversizedRevision);
     this.#takenEvents = 0;
     if (this.#waiting === undefined) this.onReadable?.();
     else this.#settle();

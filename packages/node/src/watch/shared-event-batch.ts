@@ -1,11 +1,17 @@
-import { countWork } from "@d-engine/core";
+import { countWork, invariant } from "@d-engine/core";
 import type { KvEvent, KvRecord, RevisionEvents } from "@d-engine/kv";
+import { PART_BYTES } from "@d-engine/kv/internal";
 
 /** Bit flags that select puts, deletes and previous values for a watch. */
 export type EventForm = number;
 export const WITH_PREVIOUS = 1;
 export const NO_PUT = 2;
 export const NO_DELETE = 4;
+
+/** A revision above this size is read in slices, however few events it has. */
+const smallRevisionBytesMax = 8 * 1024 * 1024;
+/** Default limit on the previous values that one revision may bring to a watch. */
+export const PREVIOUS_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The events of one revision, read from the history once and shared by all matching watches. */
 export class SharedEventBatch {
@@ -14,32 +20,39 @@ export class SharedEventBatch {
   readonly all: RangeEvents;
   /** Whether the events are loaded from the history lazily, in slices, when a watch reads them. */
   readonly isLarge: boolean;
+  /** The memory that its events may take. */
   readonly bytes: number;
   /** Number of watches that have unread events from this batch. */
   holders = 0;
-  /** Source of the events not loaded yet. Cleared when done, to release its pages. */
+  /** Kept while a watch may filter a large revision, and then cleared to release its pages. */
   #source: RevisionSource | undefined;
   readonly #events: KvEvent[] = [];
+  #withPrevious: Map<number, KvEvent> | undefined;
   #isOrdered: boolean | undefined;
 
-  constructor(source: RevisionSource, isLarge: boolean) {
+  constructor(source: RevisionSource, isLong: boolean) {
     this.revision = source.revision;
     this.#source = source;
-    this.isLarge = isLarge;
     this.all = new RangeEvents(this);
-    let bytes = 0;
+    let keys = 0;
+    let values = 0;
     for (let at = 0; at < source.length; at++) {
-      bytes +=
-        frameBytes +
-        source.key(at).length +
-        (source.valueBytes?.(at) ?? bytesOfValues(source.event(at)));
+      keys += frameBytes + source.key(at).length;
+      values += source.valueBytes?.(at) ?? bytesOfValues(source.event(at));
     }
-    this.bytes = bytes;
-    if (isLarge) source.keep?.();
-    else this.load(source.length);
+    this.isLarge = isLong || (source.length > 1 && values > smallRevisionBytesMax);
+    this.bytes = keys + (this.isLarge ? Math.min(values, PREVIOUS_BYTES_MAX) : values);
+    if (this.isLarge) source.keep?.();
+    else {
+      this.load(source.length);
+      this.dropSource();
+    }
   }
 
-  /** The events loaded so far, which are complete once `load` returns true. */
+  /**
+   * The events loaded so far, which are complete once `load` returns true. Those of a large revision
+   * lack their previous records, which `withPrevious` reads.
+   */
   get events(): readonly KvEvent[] {
     return this.#events;
   }
@@ -51,24 +64,36 @@ export class SharedEventBatch {
     const events = this.#events;
     const end = Math.min(source.length, events.length + eventsMax);
     countWork("telling watches", end - events.length);
-    for (let at = events.length; at < end; at++) events.push(source.event(at));
-    if (end < source.length) return false;
-    this.#source = undefined;
-    return true;
+    const form = this.isLarge ? 0 : WITH_PREVIOUS;
+    for (let at = events.length; at < end; at++) events.push(inForm(source.event(at), form)!);
+    return end === source.length;
   }
 
-  /** All events of the revision, whether loaded or not. */
+  /** All events of a large revision, whether loaded or not. */
   get source(): RevisionSource {
-    return this.#source ?? new ListedEvents(this.#events);
+    invariant(this.#source !== undefined, "reading a revision that is no longer shared");
+    return this.#source;
   }
 
-  /** Returns the events whose keys are in `[from, to)`. */
-  between(from: string, to: string): readonly KvEvent[] {
+  /** Returns an event of a large revision with its previous record, which all watches share. */
+  withPrevious(at: number): KvEvent {
+    this.#withPrevious ??= new Map();
+    const event = this.#withPrevious.get(at) ?? this.source.event(at);
+    this.#withPrevious.set(at, event);
+    return event;
+  }
+
+  dropSource(): void {
+    this.#withPrevious = undefined;
+    this.#source = undefined;
+  }
+
+  /** Returns the indexes that enclose the events whose keys are in `[from, to)`. */
+  around(from: string, to: string): readonly [start: number, end: number] {
     const { events } = this;
     this.#isOrdered ??= isOrdered(events);
-    if (this.#isOrdered) return events.slice(lowerBound(events, from), lowerBound(events, to));
-    countWork("telling watches", events.length);
-    return events.filter(({ key }) => from <= key && key < to);
+    if (!this.#isOrdered) return [0, events.length];
+    return [lowerBound(events, from), lowerBound(events, to)];
   }
 }
 
@@ -118,9 +143,9 @@ export class EventGroup {
   bytes = 0;
   readonly #from: string | undefined;
   readonly #to: string | undefined;
-  #filtering:
-    | { readonly all: readonly KvEvent[]; readonly found: KvEvent[]; next: number }
-    | undefined;
+  /** Whether the group was given up, because its previous values exceed the limit. */
+  isOversized = false;
+  #filtering: Filtering | undefined;
 
   constructor(
     of: SharedEventBatch,
@@ -135,40 +160,71 @@ export class EventGroup {
     if (!of.isLarge) this.make(Number.POSITIVE_INFINITY);
   }
 
-  /** Filters up to `eventsMax` more events. Returns true when done. */
-  make(eventsMax: number): boolean {
-    if (this.made !== undefined) return true;
+  /**
+   * Filters up to `eventsMax` more events, or reads some of their values. Returns true when done.
+   * No large value is read before the previous values are known to fit in `previousBytesMax`.
+   */
+  make(eventsMax: number, previousBytesMax = Number.POSITIVE_INFINITY): boolean {
+    if (this.made !== undefined || this.isOversized) return true;
     const { of, form } = this;
     if (!of.load(eventsMax)) return false;
     if (this.#filtering === undefined) {
-      const to = this.#to;
-      const isPart = this.#from !== undefined && to !== undefined;
-      const all = isPart ? of.between(this.#from as string, to) : of.events;
+      const from = this.#from;
       // A large revision needs slices even without a filter, to read its values.
-      if (!isPart && form === WITH_PREVIOUS && !of.isLarge) {
-        for (const event of all) loadValues(event);
+      if (from === undefined && form === WITH_PREVIOUS && !of.isLarge) {
+        for (const event of of.events) loadValues(event);
         this.bytes = of.bytes;
-        this.made = all;
+        this.made = of.events;
         return true;
       }
-      this.#filtering = { all, found: [], next: 0 };
+      const [next, end] = from === undefined ? [0, of.events.length] : of.around(from, this.#to!);
+      this.#filtering = { found: [], next, end, previousBytes: 0, loaded: 0 };
     }
-    const { all, found, next } = this.#filtering;
-    const end = Math.min(all.length, next + eventsMax);
-    for (let at = next; at < end; at++) {
-      const event = inForm(all[at]!, form);
-      if (event === undefined) continue;
-      found.push(event);
-      loadValues(event);
-      this.bytes += eventBytes(event);
+    const filtering = this.#filtering;
+    const { found } = filtering;
+    this.#filter(filtering, eventsMax);
+    this.isOversized = found.length > 1 && filtering.previousBytes > previousBytesMax;
+    if (!this.isOversized) {
+      if (filtering.next < filtering.end) return false;
+      let bytesLeft = Number.isFinite(eventsMax) ? PART_BYTES : Number.POSITIVE_INFINITY;
+      for (; filtering.loaded < found.length; filtering.loaded++) {
+        if (bytesLeft <= 0) return false;
+        bytesLeft -= loadValues(found[filtering.loaded]!);
+      }
+      this.made = found;
     }
-    countWork("telling watches", end - next);
-    this.#filtering.next = end;
-    if (end < all.length) return false;
     this.#filtering = undefined;
-    this.made = found;
     return true;
   }
+
+  #filter(filtering: Filtering, eventsMax: number): void {
+    const { of, form } = this;
+    const from = this.#from;
+    const readsAgain = of.isLarge && (form & WITH_PREVIOUS) !== 0;
+    let steps = 0;
+    for (; filtering.next < filtering.end && steps < eventsMax; filtering.next++) {
+      const loaded = of.events[filtering.next]!;
+      const isOutside = from !== undefined && (loaded.key < from || loaded.key >= this.#to!);
+      steps += isOutside ? 1 / comparisonsPerStep : 1;
+      if (isOutside) continue;
+      const event = inForm(readsAgain ? of.withPrevious(filtering.next) : loaded, form);
+      if (event === undefined) continue;
+      filtering.found.push(event);
+      filtering.previousBytes += valueBytes(event.previous);
+      this.bytes += eventBytes(event);
+    }
+    countWork("telling watches", Math.ceil(steps));
+  }
+}
+
+interface Filtering {
+  readonly found: KvEvent[];
+  /** The indexes of the revision's events that are left to filter. */
+  next: number;
+  readonly end: number;
+  previousBytes: number;
+  /** The number of found events whose values have been read. */
+  loaded: number;
 }
 
 /** Size of an event for accounting: its key and values, plus a fixed overhead. */
@@ -218,10 +274,11 @@ function inForm(event: KvEvent, form: EventForm): KvEvent | undefined {
   return { revision, key, record, previous: undefined, deletedRevision };
 }
 
-/** Reads large values now. Their files may be gone by the time a slow reader asks for them. */
-function loadValues({ record, previous }: KvEvent): void {
-  void record?.memory;
-  void previous?.memory;
+/** Reads the values now, since their files may be gone when a slow reader asks. Returns their size. */
+function loadValues(event: KvEvent): number {
+  void event.record?.memory;
+  void event.previous?.memory;
+  return bytesOfValues(event);
 }
 
 /** Whether the events are sorted by key, as those of a range delete are. */

@@ -58,7 +58,10 @@ export class UnreadEvents {
     const releaseFiles = holdFiles?.();
     const expire = (): void => {
       if (isFiltering()) timer = clock.setTimer(sharedMs, expire);
-      else this.#unshare(revision);
+      else {
+        this.#unshare(revision);
+        revision.dropSource();
+      }
     };
     let timer = clock.setTimer(sharedMs, expire);
     this.#large.set(revision.revision, revision);

@@ -4,11 +4,14 @@ export interface WatchBounds {
   readonly watchesMax: number;
   /**
    * Maximum number of unread events per watch. Above this limit, the watch ends with
-   * `WATCH_BUFFER_OVERFLOW`. A single revision of any size always fits, so that a resumed watch can
+   * `WATCH_BUFFER_OVERFLOW`. A revision of any length always fits, so that a resumed watch can
    * get past it.
    */
   readonly watchEventsMax: number;
-  /** Maximum size of the unread keys and values per watch, including previous values. */
+  /**
+   * Maximum size of the unread keys and values per watch, including previous values. One revision may
+   * exceed it, but ends the watch with `COMPACTED` if its previous values also exceed 64 MiB.
+   */
   readonly watchBytesMax: number;
   /** Number of events read or delivered before yielding to the event loop. */
   readonly watchSliceEvents: number;

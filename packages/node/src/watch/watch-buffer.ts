@@ -1,5 +1,5 @@
 import type { KvEvent } from "@d-engine/kv";
-import type { EventGroup } from "./shared-event-batch.js";
+import { type EventGroup, PREVIOUS_BYTES_MAX } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 
 /** The events of one or more whole revisions, oldest first. */
@@ -16,6 +16,8 @@ export interface BufferLimits {
   /** Caps on how much a single revision counts toward the limits. */
   readonly revisionEventsMax: number;
   readonly revisionBytesMax: number;
+  /** Limit on the previous values of one revision, which a reader gets all at once. */
+  readonly previousBytesMax: number;
 }
 
 /**
@@ -28,6 +30,7 @@ export function bufferLimits(eventsMax: number, bytesMax: number): BufferLimits 
     bytesMax,
     revisionEventsMax: Math.ceil(eventsMax / 2),
     revisionBytesMax: Math.ceil(bytesMax / 2),
+    previousBytesMax: Math.max(bytesMax, PREVIOUS_BYTES_MAX),
   };
 }
 
@@ -36,6 +39,8 @@ export function bufferLimits(eventsMax: number, bytesMax: number): BufferLimits 
  * It is a linked list instead of an array because almost all of the thousands of buffers are empty.
  */
 export class WatchBuffer {
+  /** The revision at which `settle` has cut the buffer off. The watch must then end. */
+  oversizedRevision: number | undefined;
   readonly #limits: BufferLimits;
   readonly #unread: UnreadEvents;
   #oldest: Held | undefined;
@@ -105,7 +110,13 @@ export class WatchBuffer {
     for (let held = this.#oldest; held !== undefined && this.#uncounted > 0; held = held.next) {
       if (held.events === 0) {
         const { group } = held;
-        if (!group.make(eventsMax)) return false;
+        if (!group.make(eventsMax, this.#limits.previousBytesMax)) return false;
+        if (group.isOversized) {
+          this.oversizedRevision = group.of.revision;
+          for (let cut: Held | undefined = held; cut; cut = cut.next) this.#drop(cut, last);
+          this.#uncounted = 0;
+          break;
+        }
         this.#uncounted -= 1;
         const length = group.made?.length ?? 0;
         if (length === 0) {

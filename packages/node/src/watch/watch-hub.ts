@@ -208,6 +208,21 @@ export class WatchHub implements WatchOwner {
     this.#end(watch, undefined, "dropped");
   }
 
+  /** Uses `COMPACTED`, because every client then reads the keys again instead of resuming. @internal */
+  oversized(watch: HubWatch, revision: number): void {
+    if (watch.phase.kind === "ended") return;
+    this.#compactions += 1;
+    const message =
+      `revision ${revision} has more than ${this.#limits.previousBytesMax} bytes of previous ` +
+      "values for this watch; read the keys again and start a new watch. To avoid this, watch " +
+      "without previous values, delete in batches, or set watchBytesMax above the revision's size";
+    this.#end(
+      watch,
+      new EngineError("COMPACTED", message, { oldestRevision: revision + 1 }),
+      "kept",
+    );
+  }
+
   wake(watch: HubWatch): void {
     this.#wakes.add(watch);
   }

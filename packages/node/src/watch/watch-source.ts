@@ -11,6 +11,8 @@ export interface WatchSource {
    * change during the visit.
    */
   events(from: number, to: number | undefined, visit: EventVisitor): void;
+  /** Returns the events of one revision without reading them. @internal */
+  eventsOf?(revision: number): RevisionEvents;
   /**
    * Called with all events of a revision while its command is being applied, after the state has
    * been updated. Events that are never accessed cost nothing.

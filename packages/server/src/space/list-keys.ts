@@ -17,6 +17,8 @@ const internalRoot = "_coordination/";
 const valueStartBytes = 160;
 /** Keeps a page of long keys within the size of a message. */
 const pageKeyBytesMax = 512 * 1024;
+/** A value on disk is read whole to check it, and a page is listed in one step. */
+const pageValueBytesMax = 64 * 1024 * 1024;
 
 /** The two clocks that deadlines refer to. */
 export interface Times {
@@ -49,12 +51,15 @@ export function listKeys(state: IndexedState, request: ListRequest, times: Times
   };
   const entries: (KeyFolder | KeyDescription)[] = [];
   let keyBytes = 0;
+  let valueBytes = 0;
   let next = firstAfter(keyToString(shortBound(request.after)));
   for (; next !== undefined; next = firstAfter(next.key)) {
     const folder = folderOf(next.key);
     if (hides && folder === internalRoot) continue;
     if (entries.length === request.limit || keyBytes >= pageKeyBytesMax) break;
+    if (valueBytes >= pageValueBytesMax) break;
     keyBytes += next.key.length;
+    if (folder === undefined) valueBytes += next.record.to - next.record.from;
     if (folder === undefined) entries.push(descriptionOf(next.key, next.record, state, times));
     else
       entries.push({

@@ -180,7 +180,12 @@ export class NodeOperations {
     const { node, limits, sink } = this.#setup;
     try {
       if (keys.length > limits.readKeysMax) throw tooManyKeys(limits.readKeysMax, keys.length);
-      const values = await node.read(keys, this.#optionsOf(read, policy));
+      const options = this.#optionsOf(read, policy);
+      const { answerBytesMax } = limits;
+      const values = await node.read(
+        keys,
+        keys.length > 1 ? { ...options, answerBytesMax } : options,
+      );
       const onlyBytes = keys.length === 1 ? keys[0]!.length + (values[0]?.length ?? 0) : Infinity;
       if (onlyBytes <= smallGetBytesMax) {
         if (this.#admits(read, onlyBytes)) sink.add({ kind: "read", id, more: false, values });

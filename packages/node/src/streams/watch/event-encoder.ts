@@ -37,7 +37,7 @@ export class EventEncoder {
     later: (encoded: EncodedEvents) => void,
   ): EncodedEvents | undefined {
     if (events === this.#newest) return this.#encoded;
-    if (events.length > pieceEventsMax) return this.#encodeLong(events, revision, later);
+    if (isLong(events)) return this.#encodeLong(events, revision, later);
     const bytes = encodeWatchEvents(events.map(changeOf), revision);
     countWork("encoding answers", events.length + bytes.length / 1024);
     this.#newest = events;
@@ -104,6 +104,13 @@ class LongEncoding implements EncodedEvents {
     this.bytes += piece.length;
     if (this.isDone) this.#events = [];
   }
+}
+
+function isLong(events: readonly KvEvent[]): boolean {
+  if (events.length > pieceEventsMax) return true;
+  let bytes = 0;
+  for (const event of events) bytes += eventBytes(event);
+  return bytes > 4 * pieceBytesMax;
 }
 
 function changeOf({ revision, key, record, previous }: KvEvent): WatchedChange {
