@@ -1,4 +1,6 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
+
+export { KeyRanges } from "./auth/key-ranges.js";
 export { decodeProposed } from "./check/decode-command.js";
 export {
   AUTH_LEVEL,

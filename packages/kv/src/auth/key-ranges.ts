@@ -12,17 +12,26 @@ export class KeyRanges {
   covers({ from: given, to }: KeyRange): boolean {
     // Keys are never empty, so an empty start means the smallest possible key.
     const from = given === "" ? lowestByte : given;
+    const candidate = this.#firstEndingAfter(from);
+    return candidate !== undefined && candidate.from <= from && to <= candidate.to;
+  }
+
+  /** Whether some key is in both sets. @internal */
+  overlaps(other: KeyRanges): boolean {
+    if (other.#ranges.length > this.#ranges.length) return other.overlaps(this);
+    return other.#ranges.some(({ from, to }) => (this.#firstEndingAfter(from)?.from ?? to) < to);
+  }
+
+  #firstEndingAfter(key: string): KeyRange | undefined {
     const ranges = this.#ranges;
     let low = 0;
     let high = ranges.length;
-    // Only the last range that starts at or before `from` can contain it.
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (ranges[middle]!.from <= from) low = middle + 1;
+      if (ranges[middle]!.to <= key) low = middle + 1;
       else high = middle;
     }
-    const candidate = ranges[low - 1];
-    return candidate !== undefined && from < candidate.to && to <= candidate.to;
+    return ranges[low];
   }
 }
 

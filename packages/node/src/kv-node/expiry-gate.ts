@@ -1,6 +1,6 @@
 import { backoffMs, type CancelSignal, EngineError, sleep } from "@d-engine/core";
 import type { KeyRange, KvStateMachine, WriteOutcome } from "@d-engine/kv";
-import type { Overdue, OverdueQuery } from "@d-engine/kv/internal";
+import { KeyRanges, type Overdue, type OverdueQuery } from "@d-engine/kv/internal";
 import type { Driver } from "../driver/driver.js";
 import type { WriteRequestOptions } from "./local-node.js";
 import { settledWithin } from "./settled-within.js";
@@ -23,15 +23,13 @@ interface Wait {
 }
 
 interface HeldWrite {
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: KeyRanges;
   /** Settles once the write has been proposed or refused. */
   readonly released: Promise<unknown>;
 }
 
 /** Limits on the calls that wait. Further ones get `RATE_LIMITED`. */
 const waitingMax = { reads: 10_000, writes: 1_024, writeBytes: 32 * 1024 * 1024 };
-/** A write with more ranges is ordered as if it also touched the keys between them. */
-const comparedRangesMax = 16;
 const poll = { firstMs: 1, maxMs: 50 };
 
 /**
@@ -102,7 +100,7 @@ export class ExpiryGate {
     const { store, urgent, checkLeads } = this.#setup;
     const ranges = () => store.rangesOf(command);
     if (urgent.hasTtlBacklog) urgent.remove(store.findOverdue(ranges, this.#now(false)));
-    if (this.#held.size > 0 && this.#heldIn(coarse([...ranges()])).length > 0) return false;
+    if (this.#held.size > 0 && this.#heldIn(new KeyRanges(ranges())).length > 0) return false;
     const overdue = store.findOverdue(ranges, this.#now(true));
     if (isClear(overdue)) return true;
     checkLeads();
@@ -128,7 +126,7 @@ export class ExpiryGate {
     const wait = { deadlineMs: clock.nowMs() + timeoutMs, signal: options?.signal };
     const query = this.#now(true);
     const exact = [...store.rangesOf(command)];
-    const ranges = coarse(exact);
+    const ranges = new KeyRanges(exact);
     const release = async (earlier: readonly Promise<unknown>[]) => {
       try {
         const isNext = await settledWithin(clock, earlier, timeoutMs, wait.signal);
@@ -152,10 +150,9 @@ export class ExpiryGate {
     await Promise.allSettled([...this.#held].map(({ released }) => released));
   }
 
-  #heldIn(ranges: readonly KeyRange[]): Promise<unknown>[] {
-    const overlaps = (held: KeyRange) =>
-      ranges.some(({ from, to }) => from < held.to && held.from < to);
-    return [...this.#held].filter((held) => held.ranges.some(overlaps)).map((one) => one.released);
+  #heldIn(ranges: KeyRanges): Promise<unknown>[] {
+    const overlapping = [...this.#held].filter((held) => held.ranges.overlaps(ranges));
+    return overlapping.map(({ released }) => released);
   }
 
   /** Removes the overdue keys of `ranges` in steps. Resolves with false at the deadline. */
@@ -199,17 +196,6 @@ const always = (): boolean => true;
 
 function isClear({ leases, isComplete }: Overdue): boolean {
   return isComplete && leases.length === 0;
-}
-
-/** Replaces many ranges by one that covers them, to keep the comparison of writes cheap. */
-function coarse(ranges: readonly KeyRange[]): readonly KeyRange[] {
-  if (ranges.length <= comparedRangesMax) return ranges;
-  let { from, to } = ranges[0]!;
-  for (const range of ranges) {
-    if (range.from < from) from = range.from;
-    if (range.to > to) to = range.to;
-  }
-  return [{ from, to }];
 }
 
 const stillRemoving =

@@ -7,10 +7,10 @@ type ProposeExpiry = (command: ExpireCommand, stampMs: number) => Promise<void>;
 
 /**
  * Limits on the expire commands in flight, which every other call waits behind. A cluster needs a few
- * thousand leases per round trip to keep its members busy. A lone node needs only one command to
- * apply while it writes the next, unless clients add leases faster than that.
+ * thousand leases per round trip to keep its members busy. A lone node needs only enough to keep
+ * applying while it writes, unless clients add leases faster than that.
  */
-const inFlightMax = { alone: 2, most: 16 };
+const inFlightMax = { alone: 4, most: 16 };
 
 export interface ExpiryLoad {
   readonly isOnlyMember: boolean;

@@ -1,0 +1,197 @@
+import type { PutOptions } from "@d-engine/client";
+import { describe, expect, it, vi } from "vitest";
+import { EmbeddedClient } from "../clients/embedded-client.js";
+import { NodeBackend } from "../clients/node-backend.js";
+import { utf8 } from "../driver/testing/commands.js";
+import { kv, putFor } from "../driver/testing/kv-commands.js";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
+import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+import { Expiry } from "./expiry.js";
+
+const cache = { prefix: "cache/" };
+
+/** Starts a node whose sweeps never get to any key, as if behind an endless backlog. */
+async function withBacklog(kind: "expiresAt" | "ttlMs", keys = 700) {
+  const running = await startLeader();
+  const { clock, store, node } = running;
+  const client = new EmbeddedClient(node);
+  const sweeps = (["expiredAt", "expiredByWallClock"] as const).map((name) =>
+    vi.spyOn(store, name).mockReturnValue(undefined),
+  );
+  const expiry = kind === "ttlMs" ? { ttlMs: 100 } : { expiresAt: new Date(clock.wallMs() + 100) };
+  const fill = (prefix: string, length: number, options: Omit<PutOptions, "lease"> = {}) => {
+    const puts = Array.from(
+      { length },
+      (_, at) => ({ kind: "put", key: prefix + at, value: "", ...options }) as const,
+    );
+    return resolved(
+      clock,
+      client
+        .txn()
+        .then(...puts)
+        .commit(),
+    );
+  };
+  await fill("cache/", keys, expiry);
+  await fill("login/", 3, expiry);
+  await clock.advance(1_000);
+  return {
+    ...running,
+    client,
+    fill,
+    sweeps,
+    has: (key: string) => store.getByString(key) !== undefined,
+  };
+}
+
+describe.each(["expiresAt", "ttlMs"] as const)("a backlog of keys with %s", (kind) => {
+  it("does not block calls on a large range of other keys", async () => {
+    const { clock, client, store, fill } = await withBacklog(kind);
+    await fill("orders/", 9_000);
+    const counted = client
+      .txn()
+      .if({ key: { prefix: "orders/" }, count: 9_000 })
+      .commit();
+    const listed = client.range({ prefix: "orders/" }, { limit: 1 });
+    const results = await resolved(clock, Promise.all([counted, listed]));
+    expect(results).toMatchObject([{ succeeded: true }, { count: 9_000 }]);
+    expect(store.leaseCount).toBe(703);
+  });
+
+  it("is passed by the expired keys of a read, a write or a watch", async () => {
+    const { clock, client, store, node } = await withBacklog(kind);
+    expect(await resolved(clock, client.get("login/0"))).toBeUndefined();
+    expect(node.driver.metrics().expiryWaits).toBe(1);
+    expect(await resolved(clock, client.compareAndSwap("login/1", undefined, "new"))).toBe(true);
+    for (let at = 0; at < 200; at++) node.watch({ key: utf8(`idle/${at}`), rangeEnd: undefined });
+    const { value } = await resolved(clock, client.watch("login/2").next());
+    expect(value?.events).toMatchObject([{ kind: "delete" }]);
+    expect(store.leaseCount).toBe(700);
+    expect((await resolved(clock, client.range(cache))).count).toBe(0);
+  });
+
+  it("has few commands ahead of a write on a lone node", async () => {
+    const { clock, storage, sweeps } = await withBacklog(kind, 1_500);
+    storage.automatic = false;
+    for (const sweep of sweeps) sweep.mockReset();
+    await clock.advance(300);
+    const built = sweeps.flatMap(({ mock }) => mock.results.filter(({ value }) => value));
+    expect(built).toHaveLength(4);
+  });
+});
+
+describe("a backlog of keys with a TTL", () => {
+  it("is passed by a due lease, unless that was renewed on standby", async () => {
+    const { clock, client, node, has } = await withBacklog("ttlMs");
+    node.standbyChecks.push(({ id }) => id === 2);
+    for (const id of [1, 2]) {
+      await resolved(clock, client.grantLease(1_000, { id, keepAlive: false }));
+      await resolved(clock, client.put(`lock/${id}`, "", { lease: id }));
+    }
+    await clock.advance(900);
+    expect(has("lock/1")).toBe(true);
+    await clock.advance(400);
+    expect([has("lock/1"), has("lock/2")]).toEqual([false, true]);
+  });
+
+  it("makes no read fail, and no eventual read wait", async () => {
+    const { clock, client, storage } = await withBacklog("ttlMs");
+    storage.automatic = false;
+    expect((await client.range(cache, { consistency: "eventual" })).count).toBe(700);
+    expect((await resolved(clock, client.range(cache, { timeoutMs: 500 }))).count).toBe(700);
+  });
+});
+
+describe("a write that waits for many expired keys", () => {
+  it("is passed by writes to other keys, but not by writes to its own", async () => {
+    const { clock, client, has, fill } = await withBacklog("expiresAt");
+    const deleted = follow(client.deleteRange(cache));
+    const steps = ["cache/new", "chained"].map(
+      (key) => ({ kind: "put", key, value: "1" }) as const,
+    );
+    const later = [
+      client
+        .txn()
+        .then(...steps)
+        .commit(),
+      client.put("chained", "2"),
+    ];
+    const around = ["cache", "cache0"].map((keys) => ({ kind: "delete", keys }) as const);
+    await resolved(
+      clock,
+      client
+        .txn()
+        .then(...around)
+        .commit(),
+    );
+    expect(deleted().kind).toBe("pending");
+    await resolved(clock, Promise.all([...later, fill("cache/many", 20)]));
+    expect(deleted()).toEqual({ kind: "resolved", value: 0 });
+    expect([has("cache/new"), has("cache/many9")]).toEqual([true, true]);
+    expect(await resolved(clock, client.getString("chained"))).toBe("2");
+  });
+
+  it("is awaited by its client's close", async () => {
+    const { clock, client } = await withBacklog("expiresAt");
+    const deleted = follow(client.deleteRange(cache));
+    await resolved(clock, client.close());
+    expect(deleted().kind).toBe("resolved");
+  });
+
+  it("has no effect after its timeout or abort, or if too many wait", async () => {
+    const { clock, node, storage, has, fill } = await withBacklog("expiresAt");
+    await fill("cache/kept", 1);
+    storage.automatic = false;
+    const abort = new AbortController();
+    const deleteAll = kv({ kind: "deleteRange", key: utf8("cache/"), rangeEnd: utf8("cache0") });
+    const deletes = [{ timeoutMs: 200 }, { timeoutMs: 50 }, { signal: abort.signal }].map(
+      (options) => follow(node.write(deleteAll, options)),
+    );
+    const puts = Array.from({ length: 1_022 }, (_, at) =>
+      follow(node.write(putFor(`cache/new${at}`, "", 0))),
+    );
+    abort.abort();
+    await clock.advance(300);
+    const refused = "RATE_LIMITED rejected";
+    expect(deletes.map((state) => outcomeOf(state()))).toEqual([refused, refused, "threw"]);
+    storage.automatic = true;
+    storage.sync();
+    await clock.advance(300);
+    expect(puts.slice(-2).map((state) => outcomeOf(state()))).toEqual(["resolved", refused]);
+    expect([has("cache/kept0"), has("cache/new1021")]).toEqual([true, false]);
+  });
+});
+
+it("a follower with a backlog takes its reads to the leader", async () => {
+  const { clock, nodes, leader } = await startCluster();
+  const expiresAt = new Date(clock.wallMs() + 60_000);
+  await resolved(clock, new EmbeddedClient(leader()!.node).put("k", "v", { expiresAt }));
+  await clock.advance(500);
+  const link = { atLeader: async () => "here", forward: async () => "at the leader" };
+  const backend = new NodeBackend(nodes.find((one) => one !== leader())!.node, link as never);
+  expect(await backend.get("k", undefined)).toBe("here");
+  clock.setWall(61_000);
+  expect(await backend.get("k", undefined)).toBe("at the leader");
+});
+
+it("a lone node expires more at once only while its leases do not decrease", async () => {
+  const inFlight: (() => void)[] = [];
+  let leaseCount = 1_000;
+  new Expiry(
+    { expiredAt: () => ({ kind: "expire", leases: [] }) },
+    { nowMs: () => 0 },
+    () => new Promise((resolve) => inFlight.push(resolve)),
+    () => ({ isOnlyMember: true, leaseCount }),
+  ).pump();
+  for (const [change, commands] of [
+    [1, 16],
+    [-1, 4],
+  ] as const) {
+    for (let round = 0; round < 40; round++) {
+      leaseCount += change;
+      inFlight.shift()!();
+      await Promise.resolve();
+    }
+    expect(inFlight).toHaveLength(commands);
+  }
+});
