@@ -38,7 +38,7 @@ export class SharedEventBatch {
     let values = 0;
     for (let at = 0; at < source.length; at++) {
       keys += frameBytes + source.key(at).length;
-      values += source.valueBytes?.(at) ?? bytesOfValues(source.event(at));
+      values += valueBytesAt(source, at);
     }
     this.isLarge = isLong || (source.length > 1 && values > smallRevisionBytesMax);
     this.bytes = keys + (this.isLarge ? Math.min(values, PREVIOUS_BYTES_MAX) : values);
@@ -65,7 +65,7 @@ export class SharedEventBatch {
     const end = Math.min(source.length, events.length + eventsMax);
     countWork("telling watches", end - events.length);
     const form = this.isLarge ? 0 : WITH_PREVIOUS;
-    for (let at = events.length; at < end; at++) events.push(inForm(source.event(at), form)!);
+    for (let at = events.length; at < end; at++) events.push(inForm(source.event(at), form));
     return end === source.length;
   }
 
@@ -162,7 +162,7 @@ export class EventGroup {
 
   /**
    * Filters up to `eventsMax` more events, or reads some of their values. Returns true when done.
-   * No large value is read before the previous values are known to fit in `previousBytesMax`.
+   * No value is kept before the previous values are known to fit in `previousBytesMax`.
    */
   make(eventsMax: number, previousBytesMax = Number.POSITIVE_INFINITY): boolean {
     if (this.made !== undefined || this.isOversized) return true;
@@ -178,53 +178,68 @@ export class EventGroup {
         return true;
       }
       const [next, end] = from === undefined ? [0, of.events.length] : of.around(from, this.#to!);
-      this.#filtering = { found: [], next, end, previousBytes: 0, loaded: 0 };
+      this.#filtering = { found: [], next, end, previousBytes: 0, loaded: [] };
     }
     const filtering = this.#filtering;
-    const { found } = filtering;
     this.#filter(filtering, eventsMax);
-    this.isOversized = found.length > 1 && filtering.previousBytes > previousBytesMax;
+    this.isOversized = filtering.found.length > 1 && filtering.previousBytes > previousBytesMax;
     if (!this.isOversized) {
-      if (filtering.next < filtering.end) return false;
-      let bytesLeft = Number.isFinite(eventsMax) ? PART_BYTES : Number.POSITIVE_INFINITY;
-      for (; filtering.loaded < found.length; filtering.loaded++) {
-        if (bytesLeft <= 0) return false;
-        bytesLeft -= loadValues(found[filtering.loaded]!);
-      }
-      this.made = found;
+      if (filtering.next < filtering.end || !this.#load(filtering, eventsMax)) return false;
+      this.made = filtering.loaded;
     }
     this.#filtering = undefined;
     return true;
   }
 
+  get #readsPrevious(): boolean {
+    return this.of.isLarge && (this.form & WITH_PREVIOUS) !== 0;
+  }
+
   #filter(filtering: Filtering, eventsMax: number): void {
     const { of, form } = this;
     const from = this.#from;
-    const readsAgain = of.isLarge && (form & WITH_PREVIOUS) !== 0;
     let steps = 0;
     for (; filtering.next < filtering.end && steps < eventsMax; filtering.next++) {
-      const loaded = of.events[filtering.next]!;
-      const isOutside = from !== undefined && (loaded.key < from || loaded.key >= this.#to!);
-      steps += isOutside ? 1 / comparisonsPerStep : 1;
-      if (isOutside) continue;
-      const event = inForm(readsAgain ? of.withPrevious(filtering.next) : loaded, form);
-      if (event === undefined) continue;
-      filtering.found.push(event);
-      filtering.previousBytes += valueBytes(event.previous);
+      const { key, record } = of.events[filtering.next]!;
+      steps += this.#readsPrevious ? 1 : 1 / comparisonsPerStep;
+      if (from !== undefined && (key < from || key >= this.#to!)) continue;
+      if ((form & (record === undefined ? NO_DELETE : NO_PUT)) !== 0) continue;
+      if (this.#readsPrevious)
+        filtering.previousBytes += valueBytesAt(of.source, filtering.next) - valueBytes(record);
+      filtering.found.push(filtering.next);
+    }
+    countWork("telling watches", Math.floor(steps));
+  }
+
+  /** Reads a slice of the found events with their values. Returns true once all are read. */
+  #load({ found, loaded }: Filtering, eventsMax: number): boolean {
+    const { of, form } = this;
+    const start = loaded.length;
+    const end = Math.min(found.length, start + eventsMax);
+    const bytesEnd = Number.isFinite(eventsMax) ? this.bytes + PART_BYTES : eventsMax;
+    while (loaded.length < end && this.bytes < bytesEnd) {
+      const at = found[loaded.length]!;
+      const event = this.#readsPrevious ? of.withPrevious(at) : inForm(of.events[at]!, form);
+      loadValues(event);
+      loaded.push(event);
       this.bytes += eventBytes(event);
     }
-    countWork("telling watches", Math.ceil(steps));
+    countWork("telling watches", loaded.length - start);
+    return loaded.length === found.length;
   }
 }
 
 interface Filtering {
-  readonly found: KvEvent[];
-  /** The indexes of the revision's events that are left to filter. */
+  /** The indexes of the matching events, and of those that are left to filter. */
+  readonly found: number[];
   next: number;
   readonly end: number;
   previousBytes: number;
-  /** The number of found events whose values have been read. */
-  loaded: number;
+  readonly loaded: KvEvent[];
+}
+
+function valueBytesAt(source: RevisionSource, at: number): number {
+  return source.valueBytes?.(at) ?? bytesOfValues(source.event(at));
 }
 
 /** Size of an event for accounting: its key and values, plus a fixed overhead. */
@@ -266,19 +281,17 @@ export class ListedEvents implements RevisionSource {
   }
 }
 
-/** Adapts an event to `form`, or returns `undefined` if it is filtered out. */
-function inForm(event: KvEvent, form: EventForm): KvEvent | undefined {
+/** Drops the previous record of an event, unless `form` asks for it. */
+function inForm(event: KvEvent, form: EventForm): KvEvent {
   const { revision, key, record, previous, deletedRevision } = event;
-  if ((form & (record === undefined ? NO_DELETE : NO_PUT)) !== 0) return undefined;
   if ((form & WITH_PREVIOUS) !== 0 || previous === undefined) return event;
   return { revision, key, record, previous: undefined, deletedRevision };
 }
 
-/** Reads the values now, since their files may be gone when a slow reader asks. Returns their size. */
-function loadValues(event: KvEvent): number {
-  void event.record?.memory;
-  void event.previous?.memory;
-  return bytesOfValues(event);
+/** Reads large values now. Their files may be gone by the time a slow reader asks for them. */
+function loadValues({ record, previous }: KvEvent): void {
+  void record?.memory;
+  void previous?.memory;
 }
 
 /** Whether the events are sorted by key, as those of a range delete are. */
