@@ -91,8 +91,8 @@ export const checkpointMutations: readonly Mutation[] = [
     name: "large-revision-shared-without-files",
     breaks: "a watch reuses a large revision only while its files are held",
     file: `${watch}/unread-events.ts`,
-    find: "      else this.#unshare(revision);\n",
-    replace: "      else releaseFiles?.();\n",
+    find: "        this.#unshare(revision);\n        revision.dropSource();\n",
+    replace: "        releaseFiles?.();\n",
     tests,
   },
 ];

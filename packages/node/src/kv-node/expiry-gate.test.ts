@@ -131,6 +131,15 @@ describe("a write that waits for many expired keys", () => {
     expect(await resolved(clock, client.getString("chained"))).toBe("2");
   });
 
+  it("is not passed by a write that times out behind it", async () => {
+    const { clock, client, storage } = await withBacklog("expiresAt");
+    storage.automatic = false;
+    follow(client.deleteRange(cache));
+    const put = follow(client.put("cache/new", "", { timeoutMs: 50 }));
+    await clock.advance(100);
+    expect(outcomeOf(put())).toBe("RATE_LIMITED rejected");
+  });
+
   it("is awaited by its client's close", async () => {
     const { clock, client } = await withBacklog("expiresAt");
     const deleted = follow(client.deleteRange(cache));

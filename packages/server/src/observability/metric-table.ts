@@ -275,7 +275,7 @@ export const METRICS: readonly MetricRow[] = [
   counter(
     "expiry_waits_total",
     "calls that waited for expired keys to be found or removed",
-    ({ driver }) => driver.expiryWaits,
+    ({ driver }) => driver.expiryWaits ?? 0,
   ),
   counter(
     "lease_standby_renewals_total",

@@ -87,13 +87,14 @@ export class Counters {
 }
 
 /** Optional in `DriverMetrics`, which programs for earlier releases may create without them. */
-type PageCounter =
+type LaterCounter =
   | "checkpointsMade"
   | "checkpointsFailed"
   | "checkpointBytes"
+  | "expiryWaits"
   | "pageCleanings"
   | "pageScrubs";
-type MetricCounters = Omit<Counters, PageCounter> & Partial<Pick<Counters, PageCounter>>;
+type MetricCounters = Omit<Counters, LaterCounter> & Partial<Pick<Counters, LaterCounter>>;
 
 /** The counters together with the current gauge values. */
 export type DriverMetrics = Readonly<MetricCounters> & {
