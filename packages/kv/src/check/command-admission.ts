@@ -111,7 +111,8 @@ export class CommandAdmission {
     this.proposed.remember(bytes, command);
     if (hasSpace) return;
     const reserve = reserveFor(command, store, isDiskFull);
-    const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;
+    const jobKeys = jobReserveKeys * (typeof reserve === "object" ? reserve.ofJobs : 1);
+    const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobKeys;
     if (this.#hasAllKeys(store, extraKeys)) {
       for (const key of rules.keysCreated(command)) this.#checkKeys(store, key);
     }

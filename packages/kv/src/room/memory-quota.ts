@@ -128,7 +128,8 @@ export class MemoryQuota {
     // One large write can overshoot the general reserve, and no worker can start without a lease.
     if (share === "leases") return (leases - from.leases) * LEASE_BYTES < reserveBytes;
     if (typeof share === "number") return liveBytes - from.general < reserveBytes * share;
-    if (this.#jobReserveUsed(liveBytes) >= (share === "jobs" ? 1 : schedulerShare)) return false;
+    const usedMax = share === "jobs" ? 1 : share === "schedulers" ? schedulerShare : share.ofJobs;
+    if (this.#jobReserveUsed(liveBytes) >= usedMax) return false;
     this.#jobReserveWrites++;
     // Jobs must leave half of the general reserve to locks.
     from.general = Math.max(from.general, liveBytes - reserveBytes / 2);

@@ -14,7 +14,7 @@ import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 /** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;
 /** The space that a command may use in a full store: part of the general reserve, or a separate one. */
-export type ReserveShare = number | "jobs" | "schedulers" | "leases";
+export type ReserveShare = number | "jobs" | "schedulers" | "leases" | { readonly ofJobs: number };
 type Branches = Pick<TxnCommand, "success" | "failure">;
 
 /** The key prefixes of the coordination recipes and of the redlock adapter. */
@@ -23,6 +23,8 @@ const lockPrefixes = ["_coordination/", "redlock/"];
 const queueKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(data\/)?/;
 /** A transaction that compares this key asks for the job reserve. The key itself is never written. */
 const jobReserveKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/use-reserve$/;
+/** The same for a part of the job reserve. The group is a percentage. */
+const partOfReserveKey = /^_coordination\/jobs\/[^/]*\/use-reserve\/(\d\d?)$/;
 /** The payload of a BullMQ scheduler's job. */
 const scheduledPayloadKey = /^_coordination\/bullmq\/[^/]*\/data\/repeat%3A/;
 /** The keys that a worker must write before it can take any job. */
@@ -43,6 +45,9 @@ const freedKeysMax = { range: 1_000, command: 20_000 };
  * all keys of queues except payloads. BullMQ runs a scheduler's job only after adding the next one,
  * whose payload may therefore use a small part of it (rule: full-store-reserve).
  *
+ * A job that has begun asks for a part of the job reserve. That covers all that its step writes
+ * (rule: begun-jobs-first).
+ *
  * On a full disk, an overwrite counts like a new key, because the old value stays in its file.
  */
 export function reserveFor(
@@ -60,6 +65,10 @@ export function reserveFor(
     if (isBalanced(isPayloadOrForeign)) return "jobs";
     if (isBalanced((put) => isPayloadOrForeign(put) && !isScheduledPayload(put)))
       return "schedulers";
+  }
+  for (const { key } of command.kind === "txn" ? command.compares : []) {
+    const percent = partOfReserveKey.exec(keyToString(key))?.[1];
+    if (percent !== undefined) return { ofJobs: Number(percent) / 100 };
   }
   if (isOnlyLocks(txn, (put) => !isDiskFull && !putMayGrow(put, store))) return 1;
   return isBalanced((put) => shareOf(put) === 0) ? 0.5 : 0;
