@@ -95,7 +95,7 @@ describe("a full store", () => {
     expect(await jobs.result(id)).toBe(2);
   });
 
-  it("removes finished jobs for new ones: its own first, and completed before failed", async () => {
+  it("removes completed jobs for new ones, its own first, but never failed jobs", async () => {
     const { client } = await testEngine(small);
     const [own, other] = [queue<string>(client, "own"), queue<string>(client, "other")];
     const data = "d".repeat(50_000);
@@ -112,12 +112,10 @@ describe("a full store", () => {
     };
     await expect(own.add(data.repeat(5))).rejects.toMatchObject({ code: "DISK_FULL" });
     expect(await left()).toBe("11 11");
-    for (const expected of ["01 11", "01 01", "00 01"]) {
-      await own.add(data.slice(2_000));
-      expect(await left()).toBe(expected);
-    }
+    await own.add(data.slice(2_000));
+    expect(await left()).toBe("01 11");
     await transact(client, (tx) => own.add(data.slice(2_000), { tx }));
-    expect([await left(), (await own.counts()).waiting]).toEqual(["00 00", 4]);
+    expect([await left(), (await own.counts()).waiting]).toEqual(["01 01", 2]);
     await expect(own.add(1 as never)).rejects.toThrow(/largest key prefixes are about "filler\/"/);
   });
 

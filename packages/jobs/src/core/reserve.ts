@@ -9,5 +9,10 @@ export function usingReserve(prefix: string): TxnCondition {
   return { key: `${prefix}use-reserve`, exists: false };
 }
 
+/** Like `usingReserve`, for any writes. A full store refuses them once `percent` of the reserve is in use. */
+export function usingReserveUpTo(prefix: string, percent: number): TxnCondition {
+  return { key: `${prefix}use-reserve/${percent}`, exists: false };
+}
+
 /** The characters of a result or an error message that are stored even in a full store. */
 export const LEAN_CHARS_MAX = 100;

@@ -1,29 +1,35 @@
 import type { EngineClient, TxnCondition, TxnStep } from "@d-engine/client";
 import { type TxnParts, txnParts } from "@d-engine/client/internal";
 import { type EngineError, isEngineError } from "@d-engine/core";
-import type { JobState } from "../api/job-types.js";
 import { usingReserve } from "../core/reserve.js";
 import type { QueueReader } from "./draft.js";
-import { type Entry, parse } from "./job-record.js";
-import { QueueKeys, queuesRoot } from "./queue-keys.js";
+import { type Entry, type JobRecord, parse, textOf } from "./job-record.js";
+import { QueueKeys, queuesRoot, spanOf } from "./queue-keys.js";
 import { queueNames } from "./queue-names.js";
-import { readIndex, wholeIndex } from "./read-index.js";
+import { type IndexEntry, readIndex, wholeIndex } from "./read-index.js";
 import { removalOf } from "./retained-journals.js";
 
 /** The memory that the store counts for a key, besides its name and value. */
 const keyOverheadBytes = 208;
-/** A finished job has three keys, and a record of at least this size. */
-const finishedJob = { keys: 3, recordBytesMin: 150 };
+/** The store credits a transaction with at most this many keys of a range that it deletes. */
+const journalKeysMax = 1_000;
+/** The most jobs that are measured at once. */
+const measuredMax = 32;
 /** Keeps the transaction within the default of `txnOperationsMax`. */
 const evictedMax = 1_500;
 const queuesMax = 200;
-/** A full store refuses many adds, so the queues that have finished jobs are listed at most this often. */
+/** A full store refuses many adds, so the queues that have completed jobs are listed at most this often. */
 const listEveryMs = 1_000;
 
+interface Size {
+  keys: number;
+  bytes: number;
+}
+
 /**
- * Returns the conditions and deletes that make a full store accept `steps`, by removing finished jobs
- * that take at least as much memory, and as many keys if the store has too many. Completed jobs go before failed ones, and those of the queue
- * itself before those of others. Resolves to `undefined` if there are not enough.
+ * Returns the conditions and deletes that make a full store accept `steps`, by removing completed jobs
+ * that take at least as much space, and as many keys if the store has too many. Resolves to `undefined`
+ * if there are not enough. A failed job may still be retried, so it stays (rule: evict-only-completed).
  */
 export async function evictionFor(
   store: QueueReader,
@@ -31,32 +37,92 @@ export async function evictionFor(
   refusal: EngineError,
 ): Promise<Required<TxnParts> | undefined> {
   const puts = putsOf(steps);
-  const written = new Set(puts.map(({ key }) => key));
   const needed = { keys: refusal.code === "DISK_FULL" ? 0 : puts.length, bytes: 0 };
-  for (const { key, value } of puts)
-    needed.bytes += keyOverheadBytes + Buffer.byteLength(key) + Buffer.byteLength(value);
+  for (const { key, value } of puts) needed.bytes += bytesOf(key, value);
+  const { parts, isEnough } = await planEviction(
+    store,
+    needed,
+    new Set(puts.map(({ key }) => key)),
+  );
+  return isEnough ? parts : undefined;
+}
+
+/** Removes completed jobs of about this size, or all that there are. Resolves to whether there were any. */
+export async function evict(store: QueueReader, bytes: number): Promise<boolean> {
+  const { parts } = await planEviction(store, { keys: 0, bytes }, new Set());
+  if (parts.then.length === 0) return false;
+  try {
+    await store.client.txn().of(parts).commit();
+    return true;
+  } catch (error) {
+    // The store may be configured for smaller transactions.
+    if (isEngineError(error, "INVALID_REQUEST") && bytes > 1) return await evict(store, bytes >> 3);
+    if (isEngineError(error, "PERMISSION_DENIED")) return false;
+    throw error;
+  }
+}
+
+/** Picks the oldest completed jobs, first of the queue itself. It spares those whose records are `written`. */
+async function planEviction(store: QueueReader, wanted: Size, written: ReadonlySet<unknown>) {
+  const needed = { ...wanted };
   const conditions: TxnCondition[] = [usingReserve(store.keys.prefix)];
   const deletes: TxnStep[] = [];
-  for await (const [keys, state] of finishedIndexes(store)) {
-    const bytesMin =
-      finishedJob.keys * (keyOverheadBytes + keys.prefix.length) + finishedJob.recordBytesMin;
-    const enough = Math.ceil(Math.max(needed.bytes / bytesMin, needed.keys / finishedJob.keys));
-    const limit = Math.min(enough + 1, evictedMax + 1 - conditions.length);
-    if (limit <= 0) break;
-    for (const { key, value, isInTwin } of (await readIndex(store, keys, state, { limit }))
-      .entries) {
+  for await (const [keys, page] of completedJobs(store)) {
+    const sizes = await Promise.all(page.map((indexed) => measure(store, keys, indexed, needed)));
+    for (const [at, { key, value, isInTwin }] of page.entries()) {
       const entry = parse<Entry>(value);
-      const { id, bytes } = entry;
-      // The transaction replaces this job.
-      if (written.has(keys.job(id))) continue;
+      if (written.has(keys.job(entry.id))) continue;
       conditions.push({ key, exists: true });
       deletes.push({ kind: "delete", keys: key }, ...removalOf(keys, entry, isInTwin));
-      needed.keys -= finishedJob.keys;
-      needed.bytes -= bytesMin + bytes;
-      if (needed.keys <= 0 && needed.bytes <= 0) return txnParts(conditions, deletes);
+      needed.keys -= sizes[at]!.keys;
+      needed.bytes -= sizes[at]!.bytes;
+      const isEnough = needed.keys <= 0 && needed.bytes <= 0;
+      if (isEnough || conditions.length > evictedMax)
+        return { parts: txnParts(conditions, deletes), isEnough };
     }
   }
-  return undefined;
+  return { parts: txnParts(conditions, deletes), isEnough: false };
+}
+
+/**
+ * Adds up the keys of a job, until they are `enough`. Its steps, signals, messages and children's results
+ * have many writers, so no stored total could be trusted.
+ */
+async function measure(
+  store: QueueReader,
+  keys: QueueKeys,
+  indexed: IndexEntry,
+  enough: Size,
+): Promise<Size> {
+  const { id } = parse<Entry>(indexed.value);
+  const size = { keys: 0, bytes: 0 };
+  const count = (key: string | Uint8Array, value: string | Uint8Array): void => {
+    size.keys += 1;
+    size.bytes += bytesOf(key, value);
+  };
+  const [record, progress] = await store.values([keys.job(id), keys.progress(id)]);
+  count(indexed.key, indexed.value);
+  if (record === undefined) return size;
+  count(keys.job(id), record);
+  count(keys.data(id), "");
+  size.bytes += parse<JobRecord>(record).bytes;
+  if (progress !== undefined) count(keys.progress(id), progress);
+  let span = indexed.isInTwin ? spanOf(keys.steps(id)) : undefined;
+  while (
+    span &&
+    size.keys < journalKeysMax &&
+    (size.keys < enough.keys || size.bytes < enough.bytes)
+  ) {
+    const limit = Math.min(size.keys, journalKeysMax - size.keys);
+    const { entries, more } = await store.read(span, { limit });
+    for (const { key, value } of entries) count(key, value);
+    span = more ? { start: `${textOf(entries.at(-1)!.key)}\u0000`, end: span.end } : undefined;
+  }
+  return size;
+}
+
+function bytesOf(key: string | Uint8Array, value: string | Uint8Array): number {
+  return keyOverheadBytes + Buffer.byteLength(key) + Buffer.byteLength(value);
 }
 
 function putsOf(steps: readonly TxnStep[]): Extract<TxnStep, { readonly kind: "put" }>[] {
@@ -66,18 +132,30 @@ function putsOf(steps: readonly TxnStep[]): Extract<TxnStep, { readonly kind: "p
   });
 }
 
-/** Yields the indexes to evict from, in order. */
-async function* finishedIndexes(store: QueueReader): AsyncGenerator<[QueueKeys, JobState]> {
-  for (const state of ["completed", "failed"] as const) {
-    yield [store.keys, state];
-    for (const keys of await queuesWithFinishedJobs(store))
-      if (keys.prefix !== store.keys.prefix) yield [keys, state];
+/** Yields the jobs to evict, in order. The pages start small, because one job is often enough. */
+async function* completedJobs(
+  store: QueueReader,
+): AsyncGenerator<[QueueKeys, readonly IndexEntry[]]> {
+  for await (const keys of queuesToEvictFrom(store)) {
+    let { start } = keys.index("completed");
+    for (let limit = 1; ; limit = Math.min(2 * limit, measuredMax)) {
+      const { entries, count } = await readIndex(store, keys, "completed", { start, limit });
+      yield [keys, entries];
+      if (entries.length === count) break;
+      start = `${entries.at(-1)!.position}\u0000`;
+    }
   }
+}
+
+async function* queuesToEvictFrom(store: QueueReader): AsyncGenerator<QueueKeys> {
+  yield store.keys;
+  for (const keys of await queuesWithCompletedJobs(store))
+    if (keys.prefix !== store.keys.prefix) yield keys;
 }
 
 const listings = new WeakMap<EngineClient, { atMs: number; queues: Promise<QueueKeys[]> }>();
 
-function queuesWithFinishedJobs(store: QueueReader): Promise<QueueKeys[]> {
+function queuesWithCompletedJobs(store: QueueReader): Promise<QueueKeys[]> {
   const atMs = store.clock.nowMs();
   const known = listings.get(store.client);
   if (known !== undefined && atMs - known.atMs < listEveryMs) return known.queues;
@@ -93,10 +171,8 @@ async function listQueues(store: QueueReader): Promise<QueueKeys[]> {
   const found: QueueKeys[] = [];
   for (const name of await queueNames(store.client, queuesRoot, queuesMax)) {
     const keys = new QueueKeys(name);
-    const counts = (["completed", "failed"] as const).map((state) =>
-      store.read(wholeIndex(keys, state), { countOnly: true }),
-    );
-    if ((await Promise.all(counts)).some(({ count }) => count > 0)) found.push(keys);
+    const { count } = await store.read(wholeIndex(keys, "completed"), { countOnly: true });
+    if (count > 0) found.push(keys);
   }
   return found;
 }

@@ -134,6 +134,8 @@ export interface WaitingEntry extends Entry {
   readonly group?: string | undefined;
   /** Whether the job may be what crashes its workers. A worker runs only one of these at a time. */
   readonly isSuspect?: true | undefined;
+  /** Set if the job or its parent may have stored steps, which only its end can free. */
+  readonly hasBegun?: true | undefined;
   /** Set if it is `EXTENDED`. */
   readonly version?: number | undefined;
 }

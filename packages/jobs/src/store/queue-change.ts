@@ -50,7 +50,7 @@ export interface Departure {
 export class QueueChange {
   readonly store: QueueReader;
   readonly draft = new Draft();
-  /** Whether finished jobs are removed if the store has no room for the transaction. */
+  /** Whether completed jobs are removed if the store has no room for the transaction. */
   mayEvict = false;
   /** Whether the transaction also runs the user's code, which may take any time and read anything. */
   isShared = false;
@@ -507,5 +507,6 @@ function entryOf(id: string, record: JobRecord, since: number): WaitingEntry {
   const { bytes, priority } = record;
   const group = record.hasSlot ? undefined : record.group;
   const version = record.version === EXTENDED ? EXTENDED : undefined;
-  return { id, bytes, priority, since, group, isSuspect: isSuspect(record), version };
+  const hasBegun = version && (record.startedAt ?? record.parent) !== undefined ? true : undefined;
+  return { id, bytes, priority, since, group, isSuspect: isSuspect(record), hasBegun, version };
 }

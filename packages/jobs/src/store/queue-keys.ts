@@ -21,7 +21,7 @@
  *   orphans/BROOD              children that are to be canceled
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  ten minutes of figures; see history/stored-history.ts
- *   use-reserve                never written; see `usingReserve`
+ *   use-reserve[/PERCENT]      never written; see `usingReserve`
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
  *   live/permit/ORDER          the start of an attempt that counts toward the rate limit, with a TTL

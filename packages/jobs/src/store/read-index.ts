@@ -24,6 +24,8 @@ export interface IndexPage {
 export interface IndexOptions extends CallOptions, Partial<Span> {
   readonly limit: number;
   readonly order?: "ascending" | "descending";
+  /** Leaves out the jobs that are not `EXTENDED`. */
+  readonly isTwinOnly?: boolean;
 }
 
 /** All index keys of the jobs in a state, including those in the twin. */
@@ -39,14 +41,17 @@ export async function readIndex(
   options: IndexOptions,
 ): Promise<IndexPage> {
   const whole = keys.index(state);
-  const { start = whole.start, end = whole.end, ...shape } = options;
+  const { start = whole.start, end = whole.end, isTwinOnly, ...shape } = options;
   const prefix = keys.indexPrefix(state);
   const twin = twinOf(prefix);
   const inTwin = (position: string) =>
     position.startsWith(prefix) ? twin + position.slice(prefix.length) : spanOf(twin).end;
   const read = (from: string, to: string): Promise<KeyRange> | undefined =>
     from === to ? undefined : store.read({ start: from, end: to }, shape);
-  const pages = await Promise.all([read(start, end), read(inTwin(start), inTwin(end))]);
+  const pages = await Promise.all([
+    isTwinOnly ? undefined : read(start, end),
+    read(inTwin(start), inTwin(end)),
+  ]);
   const entries: IndexEntry[] = [];
   let [count, revision] = [0, Number.POSITIVE_INFINITY];
   for (const page of pages) {

@@ -10,8 +10,26 @@ import { readIndex } from "../store/read-index.js";
 import { type Claim, claimOf } from "./claims.js";
 import type { Permits } from "./start-window.js";
 
+/** Narrows a claim in a full store. */
+export interface Restriction {
+  /** The part of the job reserve that the claim may use, instead of all of it. */
+  readonly reserve?: TxnCondition;
+  readonly isBegunOnly?: boolean;
+  readonly countMax?: number;
+  /** Has the last word on each job that would be claimed. */
+  readonly admits?: (entry: WaitingEntry) => boolean;
+}
+
+export interface Claimed {
+  readonly claims: Claim[];
+  /** The number of jobs that other workers got first. */
+  readonly lost: number;
+  /** The store's refusal, if jobs are ready but must wait for free space. */
+  readonly refusal?: unknown;
+}
+
 /** A worker's request for jobs. */
-export interface Demand {
+export interface Demand extends Restriction {
   readonly membership: Membership;
   readonly count: number;
   readonly config: QueueConfig;
@@ -34,28 +52,37 @@ export interface Candidates {
 
 /** A transaction claims no more jobs once their data has this size. */
 const claimBytesMax = 512 * 1024;
-/** How many suspect jobs a worker looks past. */
-const passedMax = 16;
+/** How many jobs a worker looks past with its first read, with each further read, and in all. */
+const passedMax = { first: 16, next: 1_000, all: 20_000 };
 
 /** Reads the first jobs that the limits allow. With `claimByTxn`, it stands in for an exchange. */
 export async function readCandidates(store: QueueStore, demand: Demand): Promise<Candidates> {
-  const { count, membership } = demand;
+  const { count, countMax = count, membership, isBegunOnly = false } = demand;
   const { keys } = store;
   const signal = membership.lease.lost;
   const limits = limitsOf(store, demand);
+  const span = { ...spanOf(keys.ready), isTwinOnly: isBegunOnly, signal };
   const [ready, ...counts] = await Promise.all([
-    readIndex(store, keys, "waiting", { ...spanOf(keys.ready), limit: count + passedMax, signal }),
+    readIndex(store, keys, "waiting", { ...span, limit: count + passedMax.first }),
     ...limits.map(({ prefix }) => store.read({ prefix }, { countOnly: true, signal })),
   ]);
-  const room = Math.min(count, ...limits.map(({ max }, at) => max - counts[at]!.count));
+  const room = Math.min(countMax, ...limits.map(({ max }, at) => max - counts[at]!.count));
   const jobs: Candidates["jobs"][number][] = [];
   let [bytes, suspects] = [0, 0];
-  for (const { key, position, value, modRevision } of ready.entries) {
-    if (jobs.length >= room || bytes >= claimBytesMax) break;
-    const entry = parse<WaitingEntry>(value);
-    if (entry.isSuspect && ++suspects > demand.suspectsMax) continue;
-    bytes += entry.bytes;
-    jobs.push({ key, position, modRevision, entry });
+  const hasEnough = () => jobs.length >= room || bytes >= claimBytesMax;
+  for (let page = ready, passed = 0; ; passed += passedMax.next) {
+    for (const { key, position, value, modRevision } of page.entries) {
+      if (hasEnough()) break;
+      const entry = parse<WaitingEntry>(value);
+      if (entry.isSuspect && suspects >= demand.suspectsMax) continue;
+      if ((isBegunOnly && !entry.hasBegun) || demand.admits?.(entry) === false) continue;
+      if (entry.isSuspect) suspects += 1;
+      bytes += entry.bytes;
+      jobs.push({ key, position, modRevision, entry });
+    }
+    if (hasEnough() || page.entries.length === page.count || passed >= passedMax.all) break;
+    const start = `${page.entries.at(-1)!.position}\u0000`;
+    page = await readIndex(store, keys, "waiting", { ...span, start, limit: passedMax.next });
   }
   return { jobs, revision: Math.min(ready.revision, ...counts.map(({ revision }) => revision)) };
 }
@@ -74,6 +101,7 @@ export async function claimByTxn(
     { key: membership.key, exists: true },
     { key: keys.config, modRevision: demand.configRevision },
   ];
+  if (demand.reserve !== undefined) conditions.push(demand.reserve);
   const last = jobs.at(-1)!.position;
   for (const [start, end] of [
     [keys.ready, last],
@@ -108,7 +136,7 @@ export async function claimByTxn(
       one.txn().of(txnParts(all, bids)).commit({ signal: membership.lease.lost }),
     );
   const { results, revision: token } = await commit(conditions).catch((error: unknown) => {
-    if (!isFull(error)) throw error;
+    if (!isFull(error) || demand.reserve !== undefined) throw error;
     return commit([...conditions, usingReserve(keys.prefix)]);
   });
   return (results as readonly TxnBranch[]).flatMap((bid, at) => {

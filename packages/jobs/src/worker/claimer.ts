@@ -11,9 +11,10 @@ import { newOrder } from "../core/sortable.js";
 import { parse, type WaitingEntry } from "../store/job-record.js";
 import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
+import { type Claimed, claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
 import { type Claim, claimOf, type EndedAttempt } from "./claims.js";
 import { exchangeOf, takeOf } from "./queue-exchange.js";
+import type { ReservePolicy } from "./reserve-policy.js";
 import { type Permits, StartWindow } from "./start-window.js";
 
 /** The result of an exchange. */
@@ -25,6 +26,10 @@ export interface Traded {
   readonly sentAt: number;
   /** Returns the new claims, or `undefined` if the response lacks some of their values. */
   readonly claims: () => Claim[] | undefined;
+}
+
+interface ClaimerSetup extends Pick<Demand, "hidesClaims"> {
+  readonly reserve: ReservePolicy;
 }
 
 /** How long the leader may hold the exchange of a queue's only worker, if that runs no job. */
@@ -44,6 +49,7 @@ export class Claimer {
   readonly support: ExchangeSupport;
   readonly #store: QueueStore;
   readonly #hidesClaims: boolean;
+  readonly #reserve: ReservePolicy;
   readonly #startWindow = new StartWindow();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
@@ -60,7 +66,8 @@ export class Claimer {
   /** Whether the next job is one that only a transaction can claim. */
   #isStuck = false;
 
-  constructor(store: QueueStore, { hidesClaims }: Pick<Demand, "hidesClaims">) {
+  constructor(store: QueueStore, { hidesClaims, reserve }: ClaimerSetup) {
+    this.#reserve = reserve;
     this.#store = store;
     this.#hidesClaims = hidesClaims;
     this.support = new ExchangeSupport(store.client);
@@ -132,19 +139,22 @@ export class Claimer {
     );
   }
 
-  /** Reads the first jobs and claims them in a transaction. `lost` counts those it did not get. */
-  async claimByTxn(
-    membership: Membership,
-    count: number,
-  ): Promise<{ claims: Claim[]; lost: number }> {
+  /** Reads the first jobs and claims them in a transaction. */
+  claimByTxn(membership: Membership, count: number): Promise<Claimed> {
+    const demand = this.#demand(membership, count);
+    if (!this.#reserve.isShort) return this.#claim(demand);
+    return this.#reserve.claim((restriction) => this.#claim({ ...demand, ...restriction }));
+  }
+
+  async #claim(demand: Demand): Promise<Claimed> {
     const store = this.#store;
     const resets = this.#resets;
-    const demand = this.#demand(membership, count);
     const candidates = await readCandidates(store, demand);
     const { jobs, revision } = candidates;
     this.#revision = Math.max(this.#revision, revision);
     this.#isStuck = false;
-    if (jobs.length === 0 && resets === this.#resets) this.#dryRevision = revision;
+    const isNarrowed = demand.isBegunOnly || demand.countMax !== undefined;
+    if (jobs.length === 0 && resets === this.#resets && !isNarrowed) this.#dryRevision = revision;
     if (jobs.length === 0) return { claims: [], lost: 0 };
     const permits = this.#permits();
     const claims = await claimByTxn(store, demand, candidates, permits);
@@ -174,6 +184,7 @@ export class Claimer {
     const { applied: recorded, isTrimBehind, taken, stop, timeMs: startedAt } = detail;
     this.#revision = Math.max(this.#revision, revision);
     if (take !== undefined && resets === this.#resets) this.#noteStop(stop, revision, waitMs);
+    if (taken.length > 0) this.#reserve.isShort = false;
     const waitedMs = startedAt - (take?.timeMs ?? 0);
     if (taken.length > 0) permits?.onClaimed(store.clock.nowMs() - waitedMs);
     const claims = (): Claim[] | undefined => {

@@ -112,13 +112,19 @@ async function recordWhatFits<Data>(
   const hasFailedBefore = running.claim.job.record.error !== undefined;
   const details: Detail[] = hasFailedBefore ? ["whole", "latest", "lean"] : ["whole", "lean"];
   if (hasWrites) details.push("writes");
+  const commit = (detail: Detail, prepare?: (change: QueueChange) => void) =>
+    store.change((change, tx) => {
+      prepare?.(change);
+      return record(end, { change, changes: store.changesIn(tx), tx, detail }, progress);
+    }, running.claim.membership.lease.lost);
   for (let at = 0; ; at++) {
     const detail = details[at]!;
-    try {
-      const ending = await store.change(
-        (change, tx) => record(end, { change, changes: store.changesIn(tx), tx, detail }, progress),
-        running.claim.membership.lease.lost,
+    if (isLean(detail) && owesResult(running))
+      return await running.reserve.write(running.claim.job.id, (prepare) =>
+        commit("latest", prepare),
       );
+    try {
+      const ending = await commit(detail);
       if (isLean(detail)) running.outcome = leanOutcome(running.outcome!);
       return ending;
     } catch (error) {
@@ -129,6 +135,12 @@ async function recordWhatFits<Data>(
       if (!mayFitWithLess || at === details.length - 1) throw error;
     }
   }
+}
+
+/** Whether a parent waits for a result that a lean outcome would drop. */
+function owesResult<Data>({ outcome, claim }: RunningJob<Data>): boolean {
+  if (outcome?.kind !== "completed" || claim.job.record.parent === undefined) return false;
+  return leanOutcome(outcome) !== outcome;
 }
 
 interface Commit {

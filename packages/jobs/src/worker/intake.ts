@@ -15,6 +15,8 @@ export interface IntakeSetup {
   /** How many jobs may be claimed now. It must be 0 while an exchange of the worker is in flight. */
   readonly wanted: () => number;
   readonly onClaims: (claims: readonly Claim[], lost: number) => void;
+  /** Called when a full store keeps jobs from starting. */
+  readonly onHeldBack: (refusal: unknown) => void;
   /** Called after each request. */
   readonly onSettled: () => void;
   readonly onError: (error: unknown) => void;
@@ -22,6 +24,8 @@ export interface IntakeSetup {
 
 /** After a transaction has lost all its jobs, the next follows within about this time. */
 const lostPauseMs = 10;
+/** No event reports free space, so a worker whose jobs wait for it asks this often. */
+const fullPauseMs = 1_000;
 const withdrawn = new Error("the worker has stopped waiting");
 
 /**
@@ -124,8 +128,12 @@ export class Intake {
   async #claimByTxn(membership: Membership, count: number): Promise<void> {
     const { store, claimer, onClaims } = this.#setup;
     try {
-      const { claims, lost } = await claimer.claimByTxn(membership, count);
+      const { claims, lost, refusal } = await claimer.claimByTxn(membership, count);
       onClaims(claims, lost);
+      if (refusal !== undefined) {
+        this.#setup.onHeldBack(refusal);
+        return this.#chore.request(fullPauseMs);
+      }
       const isBeaten = lost > 0 && claims.length === 0;
       this.#chore.request(isBeaten ? lostPauseMs * spread(store.clock.nowMs()) : 0);
     } catch (error) {

@@ -28,6 +28,7 @@ import type { Handlers } from "./handlers.js";
 import { Intake, isRefused } from "./intake.js";
 import { type Crash, Maintenance } from "./maintenance.js";
 import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
+import { ReservePolicy } from "./reserve-policy.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
 import type { Notices } from "./steps/attempt-port.js";
 import { SharedWrites } from "./steps/shared-writes.js";
@@ -40,7 +41,7 @@ interface WorkerSetup<Data> {
 }
 
 const closeTimeoutMs = 30_000;
-/** This many jobs give up their slots while their writes wait for free space. */
+/** This many jobs give up their slots while their outcomes wait for free space. */
 const waitingForRoomMax = 100;
 
 /** Fills a worker's slots with jobs, runs them, and records how they ended. */
@@ -51,6 +52,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #host: AttemptHost<Data>;
   readonly #presence: Presence;
   readonly #claimer: Claimer;
+  readonly #reserve: ReservePolicy;
   readonly #maintenance: Maintenance;
   readonly #reports: WorkerReports<Data>;
   readonly #history: HistoryRecorder;
@@ -92,7 +94,10 @@ export class QueueWorker<Data> implements Worker {
     this.#history = new HistoryRecorder(historySourceOf(store), (error) =>
       this.#reports.trouble("its history cannot be stored", error),
     );
-    this.#claimer = new Claimer(store, { hidesClaims: hasHook });
+    this.#reserve = new ReservePolicy(store, (id) =>
+      this.#jobs.values().some(({ claim }) => claim.job.id === id),
+    );
+    this.#claimer = new Claimer(store, { hidesClaims: hasHook, reserve: this.#reserve });
     const onError = (error: unknown): void => this.#onTrouble(error);
     this.#pauses = new PauseMonitor({
       store,
@@ -115,16 +120,7 @@ export class QueueWorker<Data> implements Worker {
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
       onFailure: (error) => this.#fail(error),
     });
-    this.#intake = new Intake({
-      store,
-      presence: this.#presence,
-      claimer: this.#claimer,
-      running: this.#jobs,
-      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#freeSlots(0)),
-      onClaims: (claims, lost) => this.#onClaims(claims, lost),
-      onSettled: () => this.#checkDrained(),
-      onError,
-    });
+    this.#intake = this.#newIntake();
     this.#maintenance = new Maintenance({
       store,
       rank: () => this.#presence.rank,
@@ -153,11 +149,26 @@ export class QueueWorker<Data> implements Worker {
     return this.close();
   }
 
+  #newIntake(): Intake {
+    return new Intake({
+      store: this.#store,
+      presence: this.#presence,
+      claimer: this.#claimer,
+      running: this.#jobs,
+      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#freeSlots(0)),
+      onClaims: (claims, lost) => this.#onClaims(claims, lost),
+      onHeldBack: (refusal) => this.#reports.lackOfSpace("the start", refusal),
+      onSettled: () => this.#checkDrained(),
+      onError: (error) => this.#onTrouble(error),
+    });
+  }
+
   #newHost(): AttemptHost<Data> {
     const { stepDefaults, checkReplay } = this.#setup.options;
     return {
       store: this.#store,
       sharedWrites: new SharedWrites(this.#store, this.#claimer.support),
+      reserve: this.#reserve,
       reports: this.#reports,
       settings: { stepDefaults, checkReplay },
       check: this.#setup.check,
@@ -363,11 +374,10 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #onFull(job: RunningJob<Data>, error: unknown): void {
-    if (error === undefined || !this.#jobs.has(job)) return void this.#waitingForRoom.delete(job);
-    this.#reports.trouble(
-      `${job.isOver ? "the end" : "a step"} of a job is waiting for free space`,
-      error,
-    );
+    if (!this.#jobs.has(job)) return;
+    this.#reports.lackOfSpace(job.isOver ? "the end" : "a step", error);
+    // A handler that will continue keeps its slot.
+    if (!job.isOver) return;
     this.#waitingForRoom.add(job);
     this.#turnSoon();
   }

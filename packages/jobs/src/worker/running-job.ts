@@ -25,6 +25,7 @@ import type { Claim } from "./claims.js";
 import type { Handlers } from "./handlers.js";
 import type { PauseMonitor } from "./pause-monitor.js";
 import { ProgressWriter } from "./progress-writer.js";
+import type { ReservePolicy } from "./reserve-policy.js";
 import { resultJson } from "./result-json.js";
 import type { AttemptPort, Notices, RunTerms, StepSettings, Write } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
@@ -37,6 +38,7 @@ export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
   readonly sharedWrites: SharedWrites;
+  readonly reserve: ReservePolicy;
   readonly settings: StepSettings;
   readonly check: Check<Data> | undefined;
   readonly contexts: JobContexts;
@@ -46,7 +48,7 @@ export interface AttemptHost<Data> {
   onEnded(job: RunningJob<Data>): void;
   /** Called when the handler cannot be started for any job. */
   onBroken(error: unknown): void;
-  /** Called with the store's refusal when a job starts to wait for free space, and without when it ends. */
+  /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
 
@@ -122,6 +124,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   get sharedWrites(): SharedWrites {
     return this.#host.sharedWrites;
+  }
+
+  get reserve(): ReservePolicy {
+    return this.#host.reserve;
   }
 
   get isOver(): boolean {

@@ -8,12 +8,15 @@ import type { QueueStore } from "../store/queue-store.js";
 
 /** A worker remembers this many warnings about handlers, so that it prints each only once. */
 const misusesMax = 100;
+/** The refusals of a full store differ in their figures, so they are limited by time. */
+const lackOfSpaceEveryMs = 60_000;
 
 /** Tells the program about failed attempts, and about trouble in the worker itself. */
 export class WorkerReports<Data> {
   readonly #store: QueueStore;
   readonly #options: WorkOptions<Data>;
   readonly #misuses = new Set<string>();
+  readonly #lackedSpaceMs = new Map<string, number>();
   #lastTrouble: string | undefined;
   #hasDroppedResult = false;
 
@@ -71,6 +74,13 @@ export class WorkerReports<Data> {
     this.#hasDroppedResult = true;
     const what = `job ${JSON.stringify(id)} has completed without its result, and others may too`;
     this.#warn(what, "the store is full; delete keys, or lower keep with configure()");
+  }
+
+  lackOfSpace(what: "the start" | "a step" | "the end", refusal: unknown): void {
+    const [nowMs, lastMs] = [this.#store.clock.nowMs(), this.#lackedSpaceMs.get(what)];
+    if (lastMs !== undefined && nowMs - lastMs < lackOfSpaceEveryMs) return;
+    this.#lackedSpaceMs.set(what, nowMs);
+    this.#warn(`${what} of a job is waiting for free space`, refusal);
   }
 
   /** Warns once about an error that repeats. */

@@ -30,6 +30,7 @@ import { pauseUntil } from "../../store/repairs.js";
 import { cancelGracefully } from "../../store/waits.js";
 import type { Claim } from "../claims.js";
 import { withinHookLimit } from "../hook-limit.js";
+import { ifFull, type ReservePolicy } from "../reserve-policy.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
 import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
 import { overError } from "./call.js";
@@ -41,7 +42,8 @@ export interface StoringAttempt {
   readonly claim: Claim;
   readonly isOver: boolean;
   readonly sharedWrites: SharedWrites;
-  /** Called with the store's refusal when a write starts to wait for free space, and without when it ends. */
+  readonly reserve: ReservePolicy;
+  /** Called with the store's refusal when a write has to wait for free space. */
   onFull(error: unknown): void;
   /** Called with the job's active entry, or without one if the attempt no longer holds the job. */
   onClaimRead(entry: ActiveEntry | undefined): void;
@@ -50,9 +52,12 @@ export interface StoringAttempt {
 /** Puts a key, or deletes it if there is no value. */
 type KeyWrite = readonly [key: string, value: string | undefined];
 
+/** Decides how much of a full store's job reserve a write may use: all, a part, or none. */
+type Weight = "lean" | "large" | "optional";
+
 /** The most entries, timeouts or retried children in one transaction. */
 const partMax = 100;
-/** A step with up to this many characters may use the job reserve of a full store. */
+/** A step with up to this many characters may use the whole job reserve of a full store. */
 const leanStepChars = 400;
 /** The same for an entry, which may hold an error with its stack. */
 const leanEntryChars = 3_000;
@@ -85,7 +90,7 @@ export class AttemptStore implements StepStore {
     return this.#persist(
       async (progress) => {
         if (write === undefined && (await this.#putAtOnce([[key, value]]))) return;
-        await this.#change(isLean, async (change, _, tx) => {
+        await this.#change(isLean ? "lean" : "large", async (change, _, tx) => {
           // An earlier try may have committed without a response.
           if ((await change.value(key)) !== undefined) return;
           progress.isInWrites = true;
@@ -102,7 +107,7 @@ export class AttemptStore implements StepStore {
   async saveProgress(json: string): Promise<void> {
     const key = this.#store.keys.progress(this.#job.id);
     if (await this.#putAtOnce([[key, json]])) return;
-    await this.#change(false, async ({ draft }) => draft.put(key, json));
+    await this.#change("optional", async ({ draft }) => draft.put(key, json));
   }
 
   write(entries: readonly EntryWrite[]): Promise<void> {
@@ -111,7 +116,7 @@ export class AttemptStore implements StepStore {
     return this.#inParts(partsOf(all), "the job's journal", async (writes) => {
       if (await this.#putAtOnce(writes)) return;
       const isLean = writes.every(([, value = ""]) => value.length <= leanEntryChars);
-      await this.#change(isLean, async ({ draft }) => {
+      await this.#change(isLean ? "lean" : "large", async ({ draft }) => {
         for (const [key, value] of writes) draft.set(key, value);
       });
     });
@@ -124,7 +129,7 @@ export class AttemptStore implements StepStore {
         change.draft.put(key, JSON.stringify({ since, at: until, until }));
     };
     await this.#inParts(partsOf(request.timeouts), "a timeout", (waits) =>
-      this.#change(true, (change) => Promise.all(waits.map((wait) => timeOut(change, wait)))),
+      this.#change("lean", (change) => Promise.all(waits.map((wait) => timeOut(change, wait)))),
     );
     return await this.#persist(() => readNews(this.#store, this.#job, request));
   }
@@ -138,7 +143,7 @@ export class AttemptStore implements StepStore {
       parts,
       `the children of step ${JSON.stringify(step.step)}`,
       async (jobs) => {
-        const room = await this.#change(false, (change, job, tx) =>
+        const room = await this.#change("large", (change, job, tx) =>
           addChildren(this.#store.changesIn(tx), change, job, { ...step, jobs }),
         );
         if (room === undefined) left -= jobs.length;
@@ -156,7 +161,7 @@ export class AttemptStore implements StepStore {
     const store = this.#store;
     const open = [...((await this.readChildren(step))?.open.values() ?? [])];
     await this.#inParts(partsOf(open), "the cancellation of the children", (children) =>
-      this.#change(true, async (_change, _job, tx) => {
+      this.#change("lean", async (_change, _job, tx) => {
         for (const { queue, id } of children) {
           const change = store.changesIn(tx).of(store.sibling(queue));
           const child = await change.load(id);
@@ -169,7 +174,7 @@ export class AttemptStore implements StepStore {
   }
 
   pauseQueue(until: number): Promise<void> {
-    return this.#persist(() => this.#change(true, (change) => pauseUntil(change, until)));
+    return this.#persist(() => this.#change("lean", (change) => pauseUntil(change, until)));
   }
 
   get #job(): ClaimedJob {
@@ -244,9 +249,9 @@ export class AttemptStore implements StepStore {
     }
   }
 
-  /** Commits a change with the job as `EXTENDED`. `isLean` lets it use the reserve of a full store. */
+  /** Commits a change with the job as `EXTENDED`. */
   async #change<T>(
-    isLean: boolean,
+    weight: Weight,
     work: (change: QueueChange, job: ClaimedJob, tx: Transaction) => Promise<T>,
   ): Promise<T> {
     const { id, claim } = this.#job;
@@ -256,14 +261,27 @@ export class AttemptStore implements StepStore {
       this.#attempt.onClaimRead(held?.entry);
       // A suspended child still stores the step that it has begun.
       if (!job || !held || (held.entry.isCanceled && !held.entry.afterCancel)) throw overError(id);
-      change.mayEvict = true;
       const record = await change.extend(job);
       const result = await work(change, { id, record, claim: held }, tx);
       return { result, record: (await change.load(id))!.record };
     };
     const { lost } = this.#attempt.claim.membership.lease;
     const store = this.#store;
-    const { result, record } = await (isLean ? store.move(run, lost) : store.change(run, lost));
+    const { reserve } = this.#attempt;
+    const commit = (prepare?: (change: QueueChange) => void) =>
+      store.change((change, tx) => {
+        prepare?.(change);
+        return run(change, tx);
+      }, lost);
+    const inFullStore = () => {
+      if (weight === "large") return reserve.write(id, commit);
+      reserve.isShort ||= weight === "lean";
+      return commit((change) => {
+        change.mayEvict = true;
+        if (weight === "lean") change.useReserve();
+      });
+    };
+    const { result, record } = await commit().catch(ifFull(inFullStore));
     // Changes may overlap, and a brood is never taken back.
     if (this.#job.record.brood === undefined) this.#attempt.claim.job = { id, record, claim };
     return result;
@@ -290,7 +308,6 @@ export class AttemptStore implements StepStore {
         if (isFull(error)) attempt.onFull(error);
         backoff ??= retryBackoff(this.#store.clock);
         await sleep(this.#store.clock, backoff.nextMs(), { signal: lost }).catch(() => undefined);
-        attempt.onFull(undefined);
       }
     }
     throw overError(this.#job.id);
