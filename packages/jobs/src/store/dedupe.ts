@@ -80,6 +80,7 @@ async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): P
     dedupe: renewed,
     attempts: 0,
     crashes: undefined,
+    excused: undefined,
     brood: undefined,
   };
   const wanted = job.record.dedupe!;

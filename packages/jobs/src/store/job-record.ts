@@ -31,6 +31,8 @@ export interface JobRecord {
   readonly hasSlot?: true | undefined;
   /** The number of attempts whose worker died. */
   readonly crashes?: number | undefined;
+  /** The number of crashes in its last attempt that did not count, because another job may have caused them. */
+  readonly excused?: number | undefined;
   readonly backoff?: (Partial<BackoffPolicy> & { readonly fixedMs?: number }) | undefined;
   readonly timeoutMs?: number | undefined;
   readonly uniqueForMs?: number | undefined;
@@ -132,7 +134,7 @@ export interface WaitingEntry extends Entry {
   readonly since: number;
   /** Set until the job's first start. */
   readonly group?: string | undefined;
-  /** Whether the job may be what crashes its workers. A worker runs only one of these at a time. */
+  /** Whether the job may be what crashes its workers. A worker starts such jobs gradually. */
   readonly isSuspect?: true | undefined;
   /** Set if the job or its parent may have stored steps, which only its end can free. */
   readonly hasBegun?: true | undefined;
@@ -155,6 +157,8 @@ export interface ActiveEntry extends Entry {
   readonly isCanceling?: true;
   /** Whether its parent has ended since. A run without steps is then canceled outright. */
   readonly isOrphan?: true;
+  /** Set after its worker has died, if that must not fail the job. */
+  readonly isExcused?: true;
 }
 
 /** The value of `next/GROUP`. */
@@ -175,7 +179,7 @@ export type ClaimedJob = StoredJob & { readonly claim: NonNullable<StoredJob["cl
 
 /**
  * A job that kills its process also costs the jobs beside it an attempt. They would be claimed
- * together again and fail together, so they are kept apart before their attempts run out.
+ * together again and fail together, so they start apart before their attempts run out.
  */
 export function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): true | undefined {
   return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;

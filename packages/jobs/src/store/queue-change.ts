@@ -190,7 +190,13 @@ export class QueueChange {
 
   /** Gives a failed job a new set of attempts. It is ready, unless `fields` delay it. */
   revive(job: StoredJob, fields?: Partial<JobRecord>): void {
-    const fresh = { attempts: 0, crashes: undefined, finishedAt: undefined, ...fields };
+    const fresh = {
+      attempts: 0,
+      crashes: undefined,
+      excused: undefined,
+      finishedAt: undefined,
+      ...fields,
+    };
     this.reschedule(job, changed(job.record, fresh));
   }
 
@@ -250,7 +256,7 @@ export class QueueChange {
         const crashes = (record.crashes ?? 0) + 1;
         const crashed = this.#failed(record, outcome.error, { crashes });
         if (isFinal) return this.#finish(id, changed(crashed, { failedStep: undefined }), "failed");
-        return this.#enqueue(id, crashed, keys.prefix + claim.entry.from);
+        return this.#enqueue(id, crashed, this.#keyAfterCrash(job));
       }
       case "failed": {
         const failedStep = isFinal ? outcome.step : record.failedStep;
@@ -268,6 +274,20 @@ export class QueueChange {
       default:
         assertNever(outcome);
     }
+  }
+
+  /** Returns a dead worker's job to the queue without counting the attempt (rule: crash-suspects). */
+  excuse(job: ClaimedJob): void {
+    const record = changed(this.#unclaim(job, 0), { excused: (job.record.excused ?? 0) + 1 });
+    this.#enqueue(job.id, record, this.#keyAfterCrash(job));
+  }
+
+  /** The suspect that started last is the likeliest cause, so it goes first, where it runs alone longest. */
+  #keyAfterCrash({ record, claim }: ClaimedJob): string {
+    const { keys } = this.store;
+    if (!isSuspect(record)) return keys.prefix + claim.entry.from;
+    const latestFirst = sortable(0) + sortable(Number.MAX_SAFE_INTEGER - claim.token);
+    return keys.readyAt(record.priority) + latestFirst + this.order();
   }
 
   /** Completes an active job without keeping it. */

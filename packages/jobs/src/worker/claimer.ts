@@ -16,6 +16,7 @@ import { type Claim, claimOf, type EndedAttempt } from "./claims.js";
 import { exchangeOf, takeOf } from "./queue-exchange.js";
 import type { ReservePolicy } from "./reserve-policy.js";
 import { type Permits, StartWindow } from "./start-window.js";
+import type { SuspectRamp } from "./suspect-ramp.js";
 
 /** The result of an exchange. */
 export interface Traded {
@@ -30,6 +31,7 @@ export interface Traded {
 
 interface ClaimerSetup extends Pick<Demand, "hidesClaims"> {
   readonly reserve: ReservePolicy;
+  readonly suspects: SuspectRamp;
 }
 
 /** How long the leader may hold the exchange of a queue's only worker, if that runs no job. */
@@ -44,12 +46,11 @@ const responseTimeoutMs = 30_000;
  */
 export class Claimer {
   config: QueueConfig = parseConfig(undefined);
-  /** Whether the worker runs a job that may crash it. It then leaves other such jobs alone. */
-  runsSuspect = false;
   readonly support: ExchangeSupport;
   readonly #store: QueueStore;
   readonly #hidesClaims: boolean;
   readonly #reserve: ReservePolicy;
+  readonly #suspects: SuspectRamp;
   readonly #startWindow = new StartWindow();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
@@ -66,7 +67,8 @@ export class Claimer {
   /** Whether the next job is one that only a transaction can claim. */
   #isStuck = false;
 
-  constructor(store: QueueStore, { hidesClaims, reserve }: ClaimerSetup) {
+  constructor(store: QueueStore, { hidesClaims, reserve, suspects }: ClaimerSetup) {
+    this.#suspects = suspects;
     this.#reserve = reserve;
     this.#store = store;
     this.#hidesClaims = hidesClaims;
@@ -172,10 +174,10 @@ export class Claimer {
     const store = this.#store;
     const resets = this.#resets;
     const permits = count === 0 ? undefined : this.#permits();
-    const demand = this.#demand(membership, count);
+    const demand = this.#demand(membership, count, waitMs);
     const sentAt = store.now();
     const take = count === 0 ? undefined : takeOf(demand, sentAt, permits, waitMs === longWaitMs);
-    const leavesSlots = ended.length > count || (ended.length > 0 && this.runsSuspect);
+    const leavesSlots = ended.length > count || (ended.length > 0 && this.#suspects.isHolding);
     const wakes = leavesSlots && this.config.concurrency !== null;
     const basis = { config: this.config, revision: this.#revision };
     const { revision, detail } = await send(
@@ -202,7 +204,9 @@ export class Claimer {
   }
 
   #noteStop(stop: Exchanged["detail"]["stop"], revision: number, waitMs: number): void {
-    this.#isStuck = stop === "stuck";
+    const isDry = stop === "empty" || stop === "expired";
+    // An exchange looks past only 256 suspects, and other jobs must not wait behind more.
+    this.#isStuck = stop === "stuck" || (isDry && this.#suspects.isHolding);
     if (stop === "unmet" && waitMs === longWaitMs) {
       // If another condition has failed, the short wait that follows finds that out.
       this.#hasCompany = true;
@@ -212,12 +216,13 @@ export class Claimer {
     this.#mayWait = stop !== "unmet" && !(stop === "expired" && waitMs === longWaitMs);
     // The watch reports the change that made a condition fail, which resets the claimer.
     if (stop === "unmet") this.#dryRevision = Number.POSITIVE_INFINITY;
-    else this.#dryRevision = stop === "empty" || stop === "expired" ? revision : 0;
+    else this.#dryRevision = isDry && !this.#isStuck ? revision : 0;
   }
 
-  #demand(membership: Membership, count: number): Demand {
+  #demand(membership: Membership, count: number, waitMs = 0): Demand {
     const { config } = this;
-    const suspectsMax = this.runsSuspect ? 0 : 1;
+    // After a long wait, the ramp begins again.
+    const suspectsMax = waitMs === longWaitMs ? 1 : this.#suspects.allowance;
     const [configRevision, hidesClaims] = [this.#configRevision, this.#hidesClaims];
     return { membership, count, config, configRevision, suspectsMax, hidesClaims };
   }

@@ -12,16 +12,16 @@ import {
   EXTENDED,
   NEVER,
   parse,
-  textOf,
 } from "../store/job-record.js";
 import { cancelOrphans } from "../store/orphans.js";
 import { isFinalFailure } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueConfig } from "../store/queue-config.js";
-import { spanOf, twinOf } from "../store/queue-keys.js";
+import { twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type IndexEntry, readIndex } from "../store/read-index.js";
 import { removalOf } from "../store/retained-journals.js";
+import { findAbandoned, markExcused } from "./abandoned-jobs.js";
 import { Chore } from "./chore.js";
 
 /** An attempt whose worker has disappeared. */
@@ -149,26 +149,13 @@ export class Maintenance {
   }
 
   async #recover(): Promise<void> {
-    const store = this.#store;
-    const { keys } = store;
-    const { end } = spanOf(keys.actives);
-    for (let start: string | undefined = keys.actives; start !== undefined; ) {
-      const page = await store.read({ start, end }, { limit: this.#batch });
-      const actives = page.entries.map(({ key, value }) => {
-        return { ...parse<ActiveEntry>(value), id: store.idOf({ key: textOf(key), value }) };
-      });
-      if (actives.length === 0) return;
-      // Read the workers afterwards, so that a missing one cannot return.
-      const workers = [...new Set(actives.map(({ worker }) => worker))];
-      const found = await store.values(workers.map((id) => keys.workers + id));
-      const dead = new Set(workers.filter((_, at) => found[at] === undefined));
-      const abandoned = actives.filter(({ worker }) => dead.has(worker));
-      while (abandoned.length > 0 && !this.#stopped.signal.aborted) {
-        const part = abandoned.splice(0, countWithin(abandoned, recoverBytesMax));
-        this.#recovering = this.#recoverJobs(part);
-        await this.#recovering;
-      }
-      start = page.more ? `${textOf(page.entries.at(-1)!.key)}\u0000` : undefined;
+    const [limit, { signal }] = [this.#batch, this.#stopped];
+    const abandoned = await findAbandoned(this.#store, limit);
+    await markExcused(this.#store, abandoned, { limit, signal });
+    while (abandoned.length > 0 && !signal.aborted) {
+      const part = abandoned.splice(0, Math.min(limit, countWithin(abandoned, recoverBytesMax)));
+      this.#recovering = this.#recoverJobs(part);
+      await this.#recovering;
     }
   }
 
@@ -196,13 +183,14 @@ export class Maintenance {
       kind: "crashed",
       error: { name: error.name, message: error.message },
     } as const;
-    const isFinal = isFinalFailure(outcome, job.record);
+    const isFinal = !entry.isExcused && isFinalFailure(outcome, job.record);
     // A worker of 0.3.0 can get such a job only from a group, and gives up as soon as it reads it.
     const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
     const isReported = !hasNotRun && !entry.isCanceled;
     const isRecorded = !(isReported && isFinal && this.#setup.hasHook);
     if (isRecorded) {
-      change.end(job, hasNotRun ? { kind: "released" } : outcome);
+      if (entry.isExcused && isReported) change.excuse(job);
+      else change.end(job, hasNotRun ? { kind: "released" } : outcome);
       change.wakeIfLimited();
     }
     return isReported ? [{ job, error, data, isFinal, isRecorded }] : [];

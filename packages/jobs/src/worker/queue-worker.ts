@@ -32,6 +32,7 @@ import { ReservePolicy } from "./reserve-policy.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
 import type { Notices } from "./steps/attempt-port.js";
 import { SharedWrites } from "./steps/shared-writes.js";
+import { SuspectRamp } from "./suspect-ramp.js";
 import { WorkerReports } from "./worker-reports.js";
 
 interface WorkerSetup<Data> {
@@ -53,6 +54,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #presence: Presence;
   readonly #claimer: Claimer;
   readonly #reserve: ReservePolicy;
+  readonly #suspects: SuspectRamp;
   readonly #maintenance: Maintenance;
   readonly #reports: WorkerReports<Data>;
   readonly #history: HistoryRecorder;
@@ -97,7 +99,15 @@ export class QueueWorker<Data> implements Worker {
     this.#reserve = new ReservePolicy(store, (id) =>
       this.#jobs.values().some(({ claim }) => claim.job.id === id),
     );
-    this.#claimer = new Claimer(store, { hidesClaims: hasHook, reserve: this.#reserve });
+    this.#suspects = new SuspectRamp(clock, () => {
+      this.#claimer.reset();
+      this.#turnSoon();
+    });
+    this.#claimer = new Claimer(store, {
+      hidesClaims: hasHook,
+      reserve: this.#reserve,
+      suspects: this.#suspects,
+    });
     const onError = (error: unknown): void => this.#onTrouble(error);
     this.#pauses = new PauseMonitor({
       store,
@@ -344,7 +354,7 @@ export class QueueWorker<Data> implements Worker {
     if (this.#presence.membership !== claim.membership) return;
     const job = new RunningJob(claim, this.#host);
     this.#jobs.set(job, job);
-    this.#claimer.runsSuspect ||= claim.isSuspect;
+    if (claim.isSuspect) this.#suspects.onStarted(job, claim.job.record);
     if (this.#state === "releasing") return job.skip();
     if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
       return job.skip();
@@ -415,10 +425,7 @@ export class QueueWorker<Data> implements Worker {
     invariant(wasRunning, `the attempt at job ${job.claim.job.id} has ended twice`);
     this.#waitingForRoom.delete(job);
     this.#setup.handlers.release?.(job);
-    if (job.claim.isSuspect) {
-      this.#claimer.runsSuspect = false;
-      this.#claimer.reset();
-    }
+    if (job.claim.isSuspect) this.#suspects.onEnded(job);
     const outcome = job.outcome!;
     if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.doubtMs);
     if (ending === "recorded" && (outcome.kind === "completed" || job.isFinalFailure))
@@ -527,6 +534,7 @@ export class QueueWorker<Data> implements Worker {
     }
     this.#maintenance.stop();
     this.#pauses.stop();
+    this.#suspects.stop();
     this.#resumption?.cancel();
     await Promise.all([this.#history.close(), this.#presence.close()]);
     await this.#setup.handlers.close?.();

@@ -1,0 +1,81 @@
+import type { Clock, Timer } from "@d-engine/core";
+import type { JobRecord } from "../store/job-record.js";
+
+/** The head start of the first suspect. That of the nth is an nth of it, so the pace grows exponentially. */
+const headStartMs = { early: 500, lastAttempt: 1_000, excusedOnce: 10_000 };
+/** One claim takes this fraction of the suspects that have started. */
+const claimFraction = 1 / 16;
+/** The ramp begins again once no suspect has been held back for this long. */
+const restartMs = 5_000;
+
+/**
+ * Paces the starts of the jobs that may have crashed a worker (rule: crash-suspects). Each gets a head
+ * start on the next, so that a crash points to few of them.
+ */
+export class SuspectRamp {
+  /** Whether the next suspect has to wait. */
+  isHolding = false;
+  readonly #clock: Clock;
+  readonly #onOpen: () => void;
+  /** The running suspects whose head starts last, each with the end of its own. */
+  readonly #ahead = new Map<object, number>();
+  #started = 0;
+  #openedMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, onOpen: () => void) {
+    this.#clock = clock;
+    this.#onOpen = onOpen;
+  }
+
+  /** How many suspects the next claim may take. */
+  get allowance(): number {
+    if (this.isHolding) return 0;
+    return this.#started === 0 || this.#isStale ? 1 : Math.ceil(this.#started * claimFraction);
+  }
+
+  onStarted(attempt: object, record: JobRecord): void {
+    if (this.#isStale) this.#started = 0;
+    const fromMs = Math.max(
+      this.#clock.nowMs(),
+      ...[...this.#ahead.values()].filter(Number.isFinite),
+    );
+    this.#ahead.set(attempt, fromMs + headStartMsOf(record) / ++this.#started);
+    this.isHolding = true;
+    this.#openInTime();
+  }
+
+  onEnded(attempt: object): void {
+    if (this.#ahead.delete(attempt)) this.#openInTime();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#ahead.clear();
+  }
+
+  get #isStale(): boolean {
+    return !this.isHolding && this.#clock.nowMs() - this.#openedMs > restartMs;
+  }
+
+  #openInTime(): void {
+    this.#timer?.cancel();
+    const delayMs = Math.max(...this.#ahead.values()) - this.#clock.nowMs();
+    if (delayMs <= 0) this.#open();
+    else if (Number.isFinite(delayMs))
+      this.#timer = this.#clock.setTimer(delayMs, () => this.#open());
+  }
+
+  #open(): void {
+    this.#ahead.clear();
+    this.isHolding = false;
+    this.#openedMs = this.#clock.nowMs();
+    this.#onOpen();
+  }
+}
+
+/** A job may take any time to kill its process, so in the end a suspect runs without the others. */
+function headStartMsOf({ attempts, attemptsMax, excused = 0 }: JobRecord): number {
+  if (excused > 0) return excused === 1 ? headStartMs.excusedOnce : Number.POSITIVE_INFINITY;
+  return attempts + 1 < attemptsMax ? headStartMs.early : headStartMs.lastAttempt;
+}
