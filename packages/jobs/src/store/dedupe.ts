@@ -81,6 +81,7 @@ async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): P
     attempts: 0,
     crashes: undefined,
     excused: undefined,
+    startedLast: undefined,
     brood: undefined,
   };
   const wanted = job.record.dedupe!;

@@ -33,6 +33,8 @@ export interface JobRecord {
   readonly crashes?: number | undefined;
   /** The number of crashes in its last attempt that did not count, because another job may have caused them. */
   readonly excused?: number | undefined;
+  /** The number of crashes in a row before which it was the last suspect to start. */
+  readonly startedLast?: number | undefined;
   readonly backoff?: (Partial<BackoffPolicy> & { readonly fixedMs?: number }) | undefined;
   readonly timeoutMs?: number | undefined;
   readonly uniqueForMs?: number | undefined;
@@ -136,6 +138,7 @@ export interface WaitingEntry extends Entry {
   readonly group?: string | undefined;
   /** Whether the job may be what crashes its workers. A worker starts such jobs gradually. */
   readonly isSuspect?: true | undefined;
+  readonly isPrimeSuspect?: true | undefined;
   /** Set if the job or its parent may have stored steps, which only its end can free. */
   readonly hasBegun?: true | undefined;
   /** Set if it is `EXTENDED`. */
@@ -183,6 +186,11 @@ export type ClaimedJob = StoredJob & { readonly claim: NonNullable<StoredJob["cl
  */
 export function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): true | undefined {
   return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;
+}
+
+/** Whether a suspect may start only in a worker that runs no other, so that its next crash counts. */
+export function isPrimeSuspect({ startedLast = 0, excused = 0 }: JobRecord): true | undefined {
+  return startedLast >= 2 || excused >= 2 ? true : undefined;
 }
 
 /** Several times as fast as a spread that adds properties, in Node.js 20. */

@@ -14,6 +14,7 @@ import {
   type Entry,
   EXTENDED,
   isLinked,
+  isPrimeSuspect,
   isSuspect,
   type JobRecord,
   type NextEntry,
@@ -194,6 +195,7 @@ export class QueueChange {
       attempts: 0,
       crashes: undefined,
       excused: undefined,
+      startedLast: undefined,
       finishedAt: undefined,
       ...fields,
     };
@@ -528,5 +530,8 @@ function entryOf(id: string, record: JobRecord, since: number): WaitingEntry {
   const group = record.hasSlot ? undefined : record.group;
   const version = record.version === EXTENDED ? EXTENDED : undefined;
   const hasBegun = version && (record.startedAt ?? record.parent) !== undefined ? true : undefined;
-  return { id, bytes, priority, since, group, isSuspect: isSuspect(record), hasBegun, version };
+  const entry: WaitingEntry = { id, bytes, priority, since, group, hasBegun, version };
+  return isSuspect(record)
+    ? { ...entry, isSuspect: true, isPrimeSuspect: isPrimeSuspect(record) }
+    : entry;
 }

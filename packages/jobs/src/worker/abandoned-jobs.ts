@@ -7,8 +7,16 @@ const excusedMax = 5;
 /** A record may hold long errors, so few are read at once. */
 const recordsMax = 100;
 
+/** An active job of a dead worker. */
+export interface Abandoned extends ActiveEntry {
+  /** Whether the crash would fail it, although another job is as likely to be the cause. */
+  needsExcuse?: boolean;
+  /** Whether no suspect of its worker has started after it. */
+  hasStartedLast?: boolean;
+}
+
 /** Returns all active jobs of the workers that have died. `limit` is the size of a page. */
-export async function findAbandoned(store: QueueStore, limit: number): Promise<ActiveEntry[]> {
+export async function findAbandoned(store: QueueStore, limit: number): Promise<Abandoned[]> {
   const workers = [...new Set((await readActives(store, limit)).map(({ worker }) => worker))];
   if (workers.length === 0) return [];
   // Read the workers afterwards, so that a missing one cannot return.
@@ -16,7 +24,13 @@ export async function findAbandoned(store: QueueStore, limit: number): Promise<A
   const dead = new Set(workers.filter((_, at) => found[at] === undefined));
   if (dead.size === 0) return [];
   // A worker may have claimed its last job after the first read.
-  return (await readActives(store, limit)).filter(({ worker }) => dead.has(worker));
+  const actives = await readActives(store, limit);
+  for (const one of dead)
+    await assess(
+      store,
+      actives.filter(({ worker }) => worker === one),
+    );
+  return actives.filter(({ worker }) => dead.has(worker));
 }
 
 async function readActives(store: QueueStore, limit: number): Promise<ActiveEntry[]> {
@@ -31,16 +45,15 @@ async function readActives(store: QueueStore, limit: number): Promise<ActiveEntr
 }
 
 /**
- * Marks the suspects that a crash would fail, although another job is as likely to have caused it
- * (rule: crash-suspects). The marks must be stored before any job is recovered. Otherwise a worker that
- * continues the recovery could find one suspect left, and take it for the only one.
+ * Stores the excuses (rule: crash-suspects). That must precede the recovery of any job. Otherwise a worker
+ * that continues the recovery could find one suspect left, and take it for the only one.
  */
 export async function markExcused(
   store: QueueStore,
-  abandoned: readonly ActiveEntry[],
+  abandoned: readonly Abandoned[],
   { limit, signal }: { readonly limit: number; readonly signal: AbortSignal },
 ): Promise<void> {
-  const excused = await findExcused(store, abandoned);
+  const excused = abandoned.filter(({ needsExcuse }) => needsExcuse);
   while (excused.length > 0) {
     const part = excused.splice(0, limit);
     await store.move(async (change) => {
@@ -55,30 +68,29 @@ export async function markExcused(
   }
 }
 
-async function findExcused(
-  store: QueueStore,
-  abandoned: readonly ActiveEntry[],
-): Promise<ActiveEntry[]> {
-  const crashed: { entry: ActiveEntry; crashes: number; isSuspect: boolean }[] = [];
-  const atRisk: typeof crashed = [];
-  for (let from = 0; from < abandoned.length; from += recordsMax) {
-    const part = abandoned.slice(from, from + recordsMax);
+/** Compares the jobs of one dead worker, and fills in their fields. */
+async function assess(store: QueueStore, jobs: readonly Abandoned[]): Promise<void> {
+  const suspects: { job: Abandoned; crashes: number; isAtRisk: boolean }[] = [];
+  let [crashesOfOthers, latestAt] = [0, 0];
+  for (let from = 0; from < jobs.length; from += recordsMax) {
+    const part = jobs.slice(from, from + recordsMax);
     const stored = await store.values(part.map(({ id }) => store.keys.job(id)));
-    for (const [at, entry] of part.entries()) {
+    for (const [at, job] of part.entries()) {
       const record = stored[at] && parseRecord(stored[at]);
-      if (!record?.crashes) continue;
-      const { crashes, attempts, attemptsMax, excused = 0 } = record;
-      const job = { entry, crashes, isSuspect: isSuspect(record) === true };
-      crashed.push(job);
-      if (attempts + 1 >= attemptsMax && excused < excusedMax) atRisk.push(job);
+      if (record === undefined) continue;
+      const { crashes = 0, attempts, attemptsMax, excused = 0 } = record;
+      if (isSuspect(record)) {
+        suspects.push({
+          job,
+          crashes,
+          isAtRisk: attempts + 1 >= attemptsMax && excused < excusedMax,
+        });
+        latestAt = Math.max(latestAt, job.startedAt);
+      } else crashesOfOthers = Math.max(crashesOfOthers, crashes);
     }
   }
-  const hasCompany = (job: (typeof crashed)[number]) =>
-    crashed.some(
-      (other) =>
-        other !== job &&
-        other.entry.worker === job.entry.worker &&
-        (other.isSuspect || other.crashes >= job.crashes),
-    );
-  return atRisk.filter(hasCompany).map(({ entry }) => entry);
+  for (const { job, crashes, isAtRisk } of suspects) {
+    job.needsExcuse = isAtRisk && (suspects.length > 1 || crashesOfOthers >= crashes);
+    job.hasStartedLast = job.startedAt === latestAt;
+  }
 }

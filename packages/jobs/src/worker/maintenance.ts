@@ -6,8 +6,8 @@ import { usingReserve } from "../core/reserve.js";
 import { numberAt, sortable } from "../core/sortable.js";
 import { countWithin } from "../store/bulk.js";
 import {
-  type ActiveEntry,
   type ClaimedJob,
+  changed,
   type Entry,
   EXTENDED,
   NEVER,
@@ -21,7 +21,7 @@ import { twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type IndexEntry, readIndex } from "../store/read-index.js";
 import { removalOf } from "../store/retained-journals.js";
-import { findAbandoned, markExcused } from "./abandoned-jobs.js";
+import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.js";
 import { Chore } from "./chore.js";
 
 /** An attempt whose worker has disappeared. */
@@ -159,16 +159,18 @@ export class Maintenance {
     }
   }
 
-  async #recoverJobs(abandoned: readonly ActiveEntry[]): Promise<void> {
+  async #recoverJobs(abandoned: readonly Abandoned[]): Promise<void> {
     const store = this.#store;
     // Read the data first, because a job with no attempt left may be removed at once.
     const payloads = await store.values(abandoned.map(({ id }) => store.keys.data(id)));
     const crashes = await store.move(async (change) => {
-      const ended = abandoned.map(async ({ id, worker }, at) => {
+      const ended = abandoned.map(async ({ id, worker, hasStartedLast }, at) => {
         const job = await change.load(id);
         if (job === undefined) return this.#dropIfRecordless(change, id);
         if (job.claim?.entry.worker !== worker) return [];
-        return this.#endAbandoned(change, job as ClaimedJob, payloads[at]);
+        const startedLast = hasStartedLast ? (job.record.startedLast ?? 0) + 1 : undefined;
+        const record = changed(job.record, { startedLast });
+        return this.#endAbandoned(change, { id, record, claim: job.claim }, payloads[at]);
       });
       return (await Promise.all(ended)).flat();
     }, this.#stopped.signal);
