@@ -11,6 +11,9 @@ const timeoutMs = 5_000;
  * queues, the schedules and the locks. It takes at most five seconds. A part that cannot be read in
  * that time, or with the user's permissions, is named in `unchecked`.
  *
+ * It also reports the workers and schedules of `source` that have stopped or cannot work. Only their
+ * own process knows that, so call it in each process that has some.
+ *
  * @example
  * const { problems } = await checkHealth(engine);
  * for (const { area, name, message } of problems) console.warn(area, name, message);

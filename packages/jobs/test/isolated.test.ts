@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { systemClock } from "@d-engine/client/internal";
+import { outagesOf } from "@d-engine/coordination/internal";
 import type { Clock } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import {
@@ -55,6 +56,14 @@ async function start(file: string, options: WorkOptions<Data> = {}) {
     fail: async (data: Data) => await errorOf(await add(data)),
     async until(id: string, what: object) {
       await expect.poll(() => jobs.get(id), often).toMatchObject(what);
+    },
+    /** Ends the backoff after a failed load. */
+    async reload() {
+      const find = () => [...timers].find(([, ms]) => ms !== KILL_GRACE_MS && ms < IDLE_MS_MAX);
+      await expect.poll(find, often).toBeDefined();
+      const [callback] = find()!;
+      timers.delete(callback);
+      callback();
     },
     async expire(delayMs: number) {
       const find = () => [...timers].find(([, ms]) => ms === delayMs)?.[0];
@@ -289,10 +298,24 @@ describe("a handler file", () => {
     expect(bed.warnings).toEqual([]);
   });
 
-  it("stops the worker if it exits during its import", async () => {
-    const bed = await start(fileWith("process.exit(7);"), { isolation: "process" });
-    await bed.add({ do: "where" });
-    expect(String(await bed.worker.closed)).toMatch(/loaded: .* process exited with code 7/);
+  it("is loaded again if it exits during its import, or is missing after it has worked", async () => {
+    const file = fileWith("process.exit(7);");
+    const bed = await start(file, { concurrency: 3 });
+    const recovers = async (why: RegExp) => {
+      const { claimed } = bed.worker.stats;
+      const id = await bed.add({ do: "where" });
+      await expect.poll(() => outagesOf(bed.client), often).toMatchObject([{ isStopped: false }]);
+      expect(bed.warnings.splice(0)).toEqual([expect.stringMatching(why)]);
+      await bed.until(id, { state: "waiting", attempts: 0 });
+      writeFileSync(file, "export default () => 1;");
+      await bed.reload();
+      expect(await bed.jobs.result(id)).toBe(1);
+      expect([outagesOf(bed.client), bed.worker.stats.claimed]).toEqual([[], claimed + 2]);
+    };
+    await recovers(/keeps trying: .* exited with code 7/);
+    await bed.expire(IDLE_MS_MAX);
+    rmSync(file);
+    await recovers(/keeps trying: .* Cannot find module/);
   });
 
   it("stops the worker and keeps the jobs if it exports no function", async () => {
@@ -305,11 +328,12 @@ describe("a handler file", () => {
       message: expect.stringMatching(/is not a function/),
     });
     expect(warnings).toEqual([expect.stringMatching(/has stopped: .* cannot be loaded/)]);
+    expect(outagesOf(client)).toEqual([{ area: "jobs", name: "q", isStopped: true, error }]);
     for (const { id } of added)
       expect(await jobs.get(id)).toMatchObject({ state: "waiting", attempts: 0 });
   });
 
-  it("stops the worker if its import never ends, which does not count for a timeout", async () => {
+  it("hands its job back if its import never ends, which does not count for a timeout", async () => {
     const source = 'require("node:fs").writeFileSync(__filename + ".flag", ""); for (;;);';
     const file = fileWith(source, "handler.cjs");
     const bed = await start(file);
@@ -317,8 +341,8 @@ describe("a handler file", () => {
     await expect.poll(() => existsSync(`${file}.flag`), often).toBe(true);
     await bed.expire(LOAD_MS_MAX);
     await bed.expire(KILL_GRACE_MS);
-    expect(String(await bed.worker.closed)).toMatch(/its import did not finish/);
-    expect(await bed.jobs.get(id)).toMatchObject({ state: "waiting", attempts: 0 });
+    await bed.until(id, { state: "waiting", attempts: 0 });
+    expect(bed.warnings).toEqual([expect.stringMatching(/keeps trying: .* import did not finish/)]);
   });
 
   it("is required for isolation, and must be a file", async () => {

@@ -1,6 +1,7 @@
 /* The rules that turn what was read into problems. */
 import type { NodeReport } from "@d-engine/client";
 import type { LockInfo, ScheduleInfo } from "@d-engine/coordination";
+import type { Outage } from "@d-engine/coordination/internal";
 import { counted, timeText } from "@d-engine/jobs/internal";
 import type { AnyQueueStatus } from "../queue-types.js";
 import type { Problem } from "./health-types.js";
@@ -130,6 +131,18 @@ export function scheduleProblems({ name, state, error, missedAt }: ScheduleInfo)
     ),
     ...when(state in ends, "warning", "schedule", sentence(ends[state])),
   ].map((problem) => ({ ...problem, name }));
+}
+
+export function outageProblem({ area, name, isStopped, error }: Outage): Problem {
+  const who = area === "schedule" ? "The schedule" : "A worker";
+  const what = isStopped ? "has stopped" : "cannot work, and keeps trying";
+  const why = error instanceof Error ? error.message : String(error);
+  return {
+    severity: "error",
+    area,
+    name,
+    message: sentence(`${who} in this process ${what}: ${why}`),
+  };
 }
 
 /** Describes a lock that has waiters. An election normally has some. */

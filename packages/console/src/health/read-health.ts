@@ -1,7 +1,7 @@
 import type { EngineClient, NodeReport } from "@d-engine/client";
 import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
 import { listLocks, listSchedules } from "@d-engine/coordination";
-import { dateMsOf, settlesWithin } from "@d-engine/coordination/internal";
+import { dateMsOf, outagesOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { QUEUES_LISTED, readQueueList } from "../queues/queue-catalog.js";
 import type { Health, Problem } from "./health-types.js";
@@ -9,6 +9,7 @@ import {
   contentionOf,
   lockProblems,
   nodeProblems,
+  outageProblem,
   queueProblems,
   scheduleProblems,
   sentence,
@@ -58,6 +59,7 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
   const now = dateMsOf(client === undefined ? systemClock : AbstractKvClient.clockOf(client));
   problems.push(
     ...(node === undefined ? [] : nodeProblems(node)),
+    ...(client === undefined ? [] : outagesOf(client).map(outageProblem)),
     ...(list?.unreadable ?? []).map(({ kind, name, message }): Problem => {
       return { severity: "error", area: kind, name, message: sentence(message) };
     }),

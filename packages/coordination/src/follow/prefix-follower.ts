@@ -27,6 +27,8 @@ export interface FollowerSetup {
   readonly onLiveChange: (isLive: boolean) => void;
   /** Called when the follower stops because of an error. */
   readonly onFailure: (error: unknown) => void;
+  /** Returns whether to retry after an error that would stop the follower. */
+  readonly outlasts?: (error: unknown) => boolean;
   /** Called instead of `onFailure` when the engine is closed, which is a normal end. */
   readonly onEngineClose?: () => void;
   /**
@@ -94,7 +96,7 @@ export class PrefixFollower {
         if (this.#isClosed) return;
         this.#setup.onLiveChange(false);
         if (isEngineError(error, "COMPACTED")) this.#mustRead = true;
-        else if (!isPassing(error)) return this.#fail(error);
+        else if (!isPassing(error) && !this.#setup.outlasts?.(error)) return this.#fail(error);
         else if (!this.#mustRead && isEngineError(error, "RATE_LIMITED")) this.#lacksWatch(error);
         await this.#pause();
       }

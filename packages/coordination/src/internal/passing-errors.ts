@@ -19,5 +19,10 @@ export function isPassing(error: unknown): boolean {
   return isEngineError(error) && transientCodes.has(error.code);
 }
 
+/** Whether the client lacks access. If it had access before, its token or role may just be changing. */
+export function isAccessError(error: unknown): boolean {
+  return isEngineError(error, "UNAUTHENTICATED") || isEngineError(error, "PERMISSION_DENIED");
+}
+
 /** Delay between attempts. Each attempt includes the client's own retries. */
 export const REPEAT_PAUSE_MS = 100;

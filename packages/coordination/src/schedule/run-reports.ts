@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { type Clock, EngineError } from "@d-engine/core";
 
 export interface RunReportsSetup {
@@ -21,11 +22,17 @@ export class RunReports {
     this.#setup = setup;
   }
 
-  /** Reports an error from a run, or the error that stopped the schedule. */
+  /** Reports an error from a run, or from the work between runs. */
   failed(during: string, error: unknown): void {
     const { onError } = this.#setup;
-    if (onError === undefined) this.#warn(`${during} failed: ${String(error)}`, error);
+    if (onError === undefined) this.#warn(`${during} failed: ${textOf(error)}`, error);
     else this.#call(() => onError(error));
+  }
+
+  /** Reports the error that has stopped the schedule, however recent the last warning is. */
+  stopped(error: unknown): void {
+    this.#warnedMs = Number.NEGATIVE_INFINITY;
+    this.failed("stopped because it", error);
   }
 
   /** Reports a run that is taking too long. */
@@ -45,11 +52,13 @@ export class RunReports {
     else this.late(`${at.toISOString()} was skipped because no process could run it in time`);
   }
 
-  #call(callback: () => void): void {
+  #call(callback: () => unknown): void {
+    const warn = (error: unknown) => this.#warn(`its callback threw ${textOf(error)}`, error);
     try {
-      callback();
+      // The rejection of an async callback would end the process.
+      Promise.resolve(callback()).catch(warn);
     } catch (error) {
-      this.#warn(`its callback threw ${String(error)}`, error);
+      warn(error);
     }
   }
 
@@ -69,4 +78,9 @@ export class RunReports {
     this.#warnedMs = nowMs;
     this.#suppressed = 0;
   }
+}
+
+/** `String` throws for an object without a prototype. */
+function textOf(error: unknown): string {
+  return error instanceof Error || typeof error === "string" ? String(error) : inspect(error);
 }

@@ -2,6 +2,7 @@ import type { KeyRecord } from "@d-engine/client";
 import { type EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
+import { isAccessError } from "../internal/passing-errors.js";
 import { internalsOf, portsOf } from "../recipe-ports.js";
 
 /** A schedule whose keys are followed. */
@@ -10,6 +11,10 @@ export interface FollowedSchedule {
   readonly prefix: string;
   /** Called when its keys may have changed. */
   onChange(): void;
+  /** Returns whether to keep trying after an error that is not transient. */
+  outlasts(error: unknown): boolean;
+  /** Called when the watch is established. */
+  onLive(): void;
   /** Called when its keys can no longer be followed. */
   onFailure(error: unknown): void;
   /** Called when the node has no capacity for the watch. The keys are then polled. */
@@ -94,7 +99,7 @@ export class ScheduleFollowers {
   #onSharedFailure(error: unknown): void {
     const schedules = this.#all();
     this.#shared = undefined;
-    if (isEngineError(error, "PERMISSION_DENIED") || isEngineError(error, "RATE_LIMITED")) {
+    if (isAccessError(error) || isEngineError(error, "RATE_LIMITED")) {
       this.#own = new Map(schedules.map((schedule) => [schedule, ownFollower(schedule)]));
     } else for (const schedule of schedules) schedule.onFailure(error);
   }
@@ -116,7 +121,8 @@ function ownFollower(schedule: FollowedSchedule): PrefixFollower {
     prefix: schedule.prefix,
     ...ownLimits,
     onChanges: () => schedule.onChange(),
-    onLiveChange: () => undefined,
+    onLiveChange: (isLive) => isLive && schedule.onLive(),
+    outlasts: (error) => schedule.outlasts(error),
     onFailure: (error) => schedule.onFailure(error),
     onNoWatch: (error) => schedule.onNoWatch(error),
   });

@@ -10,6 +10,7 @@ import {
 } from "@d-engine/client/internal";
 import { checkTimeout } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { PartHealth } from "../internal/part-health.js";
 import { positive } from "../map/map-options.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { recipeChecks } from "../recipe-checks.js";
@@ -55,7 +56,8 @@ export interface ScheduleOptions {
   /**
    * Called when the work rejects, when a run exceeds `timeoutMs` or delays the next run by more
    * than `graceMs` (`WAIT_TIMEOUT`), when the node has no capacity for the schedule's watch
-   * (`RATE_LIMITED`), and when a cluster error stops the schedule.
+   * (`RATE_LIMITED`), when the client loses its access to the schedule's keys, and when a cluster
+   * error stops the schedule.
    * @defaultValue emits a process warning with the schedule's name, at most once a minute
    */
   readonly onError?: (error: unknown) => void;
@@ -147,6 +149,7 @@ export function schedule(
     timeoutMs: checkTimeout(options.timeoutMs ?? timeoutMsDefault),
     work,
     reports: new RunReports({ clock: ports.clock, what, onError, onMissed }),
+    health: new PartHealth(client, "schedule", name),
     signal,
     replace: options.replace ?? false,
   });

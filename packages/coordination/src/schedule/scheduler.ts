@@ -2,7 +2,8 @@ import type { KeyRecord } from "@d-engine/client";
 import { type Backoff, EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { towardDate } from "../internal/date-alarm.js";
 import { LazySignal } from "../internal/lazy-signal.js";
-import { isPassing } from "../internal/passing-errors.js";
+import type { PartHealth } from "../internal/part-health.js";
+import { isAccessError, isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { registerCopy } from "../internal/running-copies.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
@@ -41,6 +42,7 @@ export interface SchedulerSetup {
   readonly timeoutMs: number;
   readonly work: (run: ScheduledRun) => Promise<unknown> | unknown;
   readonly reports: RunReports;
+  readonly health: PartHealth;
   readonly signal: AbortSignal | undefined;
   readonly replace: boolean;
 }
@@ -68,6 +70,8 @@ export class Scheduler implements Schedule {
   readonly #forgetCopy: () => void;
   readonly #forgetClient: (() => void) | undefined;
   #isEnded = false;
+  /** Whether it has ever got as far as running, or waiting for its time. */
+  #hasWorked = false;
   /** Aborts the writes and the run in progress. */
   #acting: AbortController | undefined;
   #timer: Timer | undefined;
@@ -98,6 +102,8 @@ export class Scheduler implements Schedule {
         this.#abortIfRunIsGone();
         if (this.#backoff === undefined) this.#wake?.();
       },
+      outlasts: (error) => this.#outlasts("watching", error),
+      onLive: () => setup.health.recovered("watching"),
       onFailure: (error) => this.#fail(error),
       onNoWatch: (error) => setup.reports.failed("watching (runs may start late)", error),
     };
@@ -125,6 +131,7 @@ export class Scheduler implements Schedule {
   }
 
   async close(): Promise<void> {
+    this.#setup.health.close();
     this.#end(new EngineError("CLOSED", `${this.#setup.what} was closed`));
     const kept = this.#setup.ports.clock.keepProcess?.();
     await this.#done;
@@ -142,7 +149,8 @@ export class Scheduler implements Schedule {
         this.#backoff = undefined;
       } catch (error) {
         if (this.#isEnded) return;
-        if (!isPassing(error)) return this.#fail(error);
+        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
+        if (!mayPass && !this.#outlasts("starting a run", error)) return this.#fail(error);
         this.#backoff ??= retryBackoff(this.#setup.ports.clock);
         const delayMs = this.#backoff.nextMs();
         await this.#wait((wake) => this.#setup.ports.clock.setTimer(delayMs, wake));
@@ -168,6 +176,7 @@ export class Scheduler implements Schedule {
     });
     const act = (action: Action) => runningOn(ports.client, () => this.#act(action, record, nowMs));
     if (decision.kind !== "wait") return act(decision);
+    this.#hasWorked = true;
     // The regular times come first.
     const request = openRequest(keys.records.get(this.#keys.request), nowMs);
     if (request === undefined || isRunning) return this.#idle(decision.untilMs);
@@ -211,6 +220,7 @@ export class Scheduler implements Schedule {
   /** Waits until the keys change or the wall clock reaches `untilMs`. */
   #idle(untilMs: number | undefined): Promise<void> {
     this.#backoff = undefined;
+    this.#setup.health.recovered("starting a run");
     const timeMs = untilMs ?? Number.POSITIVE_INFINITY;
     return this.#wait((wake) => towardDate(this.#setup.ports.clock, timeMs, pollMsMax, wake));
   }
@@ -309,6 +319,8 @@ export class Scheduler implements Schedule {
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
     this.#running = { token, over };
+    this.#hasWorked = true;
+    this.#setup.health.recovered("starting a run");
     this.#abortIfRunIsGone();
     const nowMs = dateMsOf(ports.clock);
     const { outcome, error, isInterrupted } = await runWork(run, {
@@ -344,15 +356,25 @@ export class Scheduler implements Schedule {
     over.abort(new EngineError("LOCK_LOST", message));
   }
 
-  #fail(error: unknown): void {
-    if (this.#isEnded) return;
-    // Closing the client is a deliberate way to stop its schedules, so do not report it.
-    if (!isEngineError(error, "CLOSED")) this.#setup.reports.failed("stopped because it", error);
-    this.#end(error);
+  /** A schedule that has never had access is misconfigured, and stops (rule: recover-or-report). */
+  #outlasts(activity: string, error: unknown): boolean {
+    if (!this.#hasWorked || !isAccessError(error)) return false;
+    const { health, reports } = this.#setup;
+    if (health.failing(activity, error)) reports.failed(activity, error);
+    return true;
   }
 
-  #end(reason: unknown): void {
+  #fail(error: unknown): void {
     if (this.#isEnded) return;
+    this.#setup.health.stopped(error);
+    // Closing the client is a deliberate way to stop its schedules, so do not report it.
+    if (!isEngineError(error, "CLOSED")) this.#setup.reports.stopped(error);
+    this.#end(error, { hasFailed: true });
+  }
+
+  #end(reason: unknown, { hasFailed = false } = {}): void {
+    if (this.#isEnded) return;
+    if (!hasFailed) this.#setup.health.close();
     this.#isEnded = true;
     this.#setup.signal?.removeEventListener("abort", this.#onAbort);
     this.#forgetCopy();

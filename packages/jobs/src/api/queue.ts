@@ -133,7 +133,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or the data is not JSON, exceeds
    *   1 MiB or fails the check; `RATE_LIMITED` if the queue is full; `DISK_FULL` if the store is
-   *   full, and removing finished jobs cannot make room
+   *   full, and removing completed jobs cannot make room
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);

@@ -99,8 +99,8 @@ export interface BatchOptions<Data>
 export interface WorkerStats {
   readonly claimed: number;
   /**
-   * How often another worker got a job first. This happens only in a full store, or on an older
-   * node.
+   * How often another worker got a job first. This happens only in a full store, after crashes, or
+   * on an older node.
    */
   readonly lostClaims: number;
   readonly completed: number;
@@ -111,7 +111,10 @@ export interface WorkerStats {
 /** Runs the jobs of a queue, and keeps the process alive until it is closed. */
 export interface Worker extends AsyncDisposable {
   readonly stats: WorkerStats;
-  /** Resolves when the worker has stopped, to the error that stopped it, if any. Never rejects. */
+  /**
+   * Resolves when the worker has stopped, to the error that stopped it, if any. Never rejects.
+   * `checkHealth` reports that error until you call `close`, or start another worker for the queue.
+   */
   readonly closed: Promise<unknown>;
   /**
    * Stops taking jobs, and waits up to `timeoutMs` (30 seconds by default) for the running jobs. If

@@ -1,7 +1,9 @@
 import type { EngineClient, KeyRecord } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
 import {
+  isAccessError,
   isPassing,
+  type PartHealth,
   PrefixFollower,
   processLabel,
   type RecordChange,
@@ -52,6 +54,9 @@ export interface PresenceSetup {
   readonly onDeparture: () => void;
   /** Called with the changed keys under `live/`, including the prefix, and their revision. */
   readonly onChanges: (changes: readonly RecordChange[], revision: number) => void;
+  readonly health: PartHealth;
+  /** Called when the client has lost its access to the queue. The worker keeps trying. */
+  readonly onDenied: (error: unknown) => void;
   /** Called when the worker cannot continue, for example because its client was closed. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -73,6 +78,7 @@ export class Presence {
   readonly #closing = new AbortController();
   readonly #ended: Promise<void>;
   readonly #workerKeys = new Set<string>();
+  #hasJoined = false;
   #registered: Membership | undefined;
   #membership: Membership | undefined;
 
@@ -87,8 +93,10 @@ export class Presence {
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
       // A worker may have come and gone unseen while the watch was down.
       onLiveChange: (isLive) => {
+        if (isLive) setup.health.recovered("watching");
         if (isLive && this.#membership !== undefined) setup.onDeparture();
       },
+      outlasts: (error) => this.#outlasts("watching", error),
       onFailure: setup.onFailure,
     });
     this.#ended = this.#stayRegistered().catch((error: unknown) => {
@@ -132,10 +140,18 @@ export class Presence {
         await this.#register();
         backoff.reset();
       } catch (error) {
-        if (!isPassing(error) && !isEngineError(error, "LEASE_NOT_FOUND")) throw error;
+        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
+        if (!mayPass && !this.#outlasts("registering", error)) throw error;
       }
       await sleep(this.#clock, backoff.nextMs(), { signal });
     }
+  }
+
+  /** A worker that has never had access is misconfigured, and stops (rule: recover-or-report). */
+  #outlasts(activity: string, error: unknown): boolean {
+    if (!this.#hasJoined || !isAccessError(error)) return false;
+    if (this.#setup.health.failing(activity, error)) this.#setup.onDenied(error);
+    return true;
   }
 
   /** Resolves when the registration has ended. */
@@ -185,6 +201,8 @@ export class Presence {
       if (change.after === undefined) this.abandon(own, "the worker's lease has ended");
       else if (this.#membership !== own) {
         this.#membership = own;
+        this.#hasJoined = true;
+        this.#setup.health.recovered("registering");
         onJoined();
       }
     }

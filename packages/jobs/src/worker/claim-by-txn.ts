@@ -35,6 +35,7 @@ export interface Demand extends Restriction {
   readonly config: QueueConfig;
   readonly configRevision: number;
   readonly suspectsMax: number;
+  readonly avoidsPrime: boolean;
   /** Whether workers of 0.3.0 must not recover the jobs, because they would fail them without `onFailed`. */
   readonly hidesClaims: boolean;
 }
@@ -75,6 +76,7 @@ export async function readCandidates(store: QueueStore, demand: Demand): Promise
       if (hasEnough()) break;
       const entry = parse<WaitingEntry>(value);
       if (entry.isSuspect && suspects >= demand.suspectsMax) continue;
+      if (entry.isPrimeSuspect && demand.avoidsPrime) continue;
       if ((isBegunOnly && !entry.hasBegun) || demand.admits?.(entry) === false) continue;
       if (entry.isSuspect) suspects += 1;
       bytes += entry.bytes;

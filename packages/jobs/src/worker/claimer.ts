@@ -81,7 +81,7 @@ export class Claimer {
   }
 
   get needsTxn(): boolean {
-    return this.#isStuck || !this.support.isAvailable;
+    return this.#isStuck || this.#suspects.avoidsPrime || !this.support.isAvailable;
   }
 
   /** Whether an idle worker that knows of no other should leave its exchange at the leader. */
@@ -224,7 +224,8 @@ export class Claimer {
     // After a long wait, the ramp begins again.
     const suspectsMax = waitMs === longWaitMs ? 1 : this.#suspects.allowance;
     const [configRevision, hidesClaims] = [this.#configRevision, this.#hidesClaims];
-    return { membership, count, config, configRevision, suspectsMax, hidesClaims };
+    const { avoidsPrime } = this.#suspects;
+    return { membership, count, config, configRevision, suspectsMax, avoidsPrime, hidesClaims };
   }
 
   #permits(): Permits | undefined {

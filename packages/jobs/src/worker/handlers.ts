@@ -1,3 +1,4 @@
+import type { PartHealth } from "@d-engine/coordination/internal";
 import type { JobHandler } from "../api/handler-types.js";
 import type { PauseMonitor } from "./pause-monitor.js";
 import type { AttemptPort } from "./steps/attempt-port.js";
@@ -6,10 +7,13 @@ import type { WorkerReports } from "./worker-reports.js";
 
 /** The parts of a worker that its `Handlers` may use. */
 export interface HandlersHost {
-  readonly reports: Pick<WorkerReports<never>, "misuse" | "trouble">;
+  readonly reports: Pick<WorkerReports<never>, "misuse" | "outage" | "trouble">;
+  readonly health: PartHealth;
   readonly pauses: Pick<PauseMonitor, "onContinued" | "onHandlersLost">;
   /** Called when `room` has grown although no job has ended. */
   onRoom(): void;
+  /** Called when no job can ever run, which stops the worker. */
+  onBroken(error: unknown): void;
 }
 
 /** Runs the user's code for a worker's jobs. */
@@ -19,10 +23,10 @@ export interface Handlers<Data> {
   /** Called once, before any other method. */
   attach?(host: HandlersHost): void;
   /**
-   * Prepares `run`, before the job's timeout starts. A rejection means that no job can run, so the
-   * worker hands this one back and stops.
+   * Prepares `run`, before the job's timeout starts. If it resolves to false, the job is handed back
+   * without losing an attempt.
    */
-  reserve?(attempt: AttemptPort<Data>): Promise<void>;
+  reserve?(attempt: AttemptPort<Data>): Promise<boolean>;
   /** Resolves to the job's result. */
   run(attempt: AttemptPort<Data>): Promise<unknown>;
   /** Returns how many more jobs could start now, if that can be fewer than the free slots. */

@@ -5,6 +5,7 @@ import {
   checkLeaseTtl,
   internalsOf,
   isPassing,
+  PartHealth,
   type RecordChange,
   scopeOf,
   settlesWithin,
@@ -57,6 +58,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #suspects: SuspectRamp;
   readonly #maintenance: Maintenance;
   readonly #reports: WorkerReports<Data>;
+  readonly #health: PartHealth;
   readonly #history: HistoryRecorder;
   readonly #intake: Intake;
   readonly #exchanges: Chore;
@@ -84,7 +86,7 @@ export class QueueWorker<Data> implements Worker {
   #onDrained!: (error?: unknown) => void;
 
   constructor(store: QueueStore, setup: WorkerSetup<Data>) {
-    const { client, clock, keys } = store;
+    const { client, clock } = store;
     const { options } = setup;
     const ttlMs = checkLeaseTtl(options.ttlMs ?? undefined);
     const hasHook = Boolean(options.onFailed);
@@ -93,6 +95,7 @@ export class QueueWorker<Data> implements Worker {
     this.#store = store;
     this.#setup = setup;
     this.#reports = new WorkerReports(store, options);
+    this.#health = new PartHealth(client, "jobs", store.name);
     this.#history = new HistoryRecorder(historySourceOf(store), (error) =>
       this.#reports.trouble("its history cannot be stored", error),
     );
@@ -116,20 +119,15 @@ export class QueueWorker<Data> implements Worker {
       onError,
     });
     this.#host = this.#newHost();
-    setup.handlers.attach?.({ ...this.#host, onRoom: () => this.#turnSoon() });
+    setup.handlers.attach?.({
+      ...this.#host,
+      health: this.#health,
+      onRoom: () => this.#turnSoon(),
+      onBroken: (error) => this.#onBroken(error),
+    });
     this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
-    this.#presence = new Presence({
-      client,
-      prefix: keys.prefix,
-      terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
-      card: { slots: setup.handlers.slots, readsJournals: true },
-      onJoined: () => this.#catchUp(),
-      onDeparture: () => this.#catchUp(),
-      onLost: (membership) => this.#onLost(membership),
-      onChanges: (changes, revision) => this.#onChanges(changes, revision),
-      onFailure: (error) => this.#fail(error),
-    });
+    this.#presence = this.#newPresence(ttlMs);
     this.#intake = this.#newIntake();
     this.#maintenance = new Maintenance({
       store,
@@ -151,12 +149,30 @@ export class QueueWorker<Data> implements Worker {
 
   async close(options?: { readonly timeoutMs?: number }): Promise<void> {
     checkClose(options);
+    this.#health.close();
     this.#drain(options?.timeoutMs ?? closeTimeoutMs);
     await this.closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #newPresence(ttlMs: number): Presence {
+    const { options, handlers } = this.#setup;
+    return new Presence({
+      client: this.#store.client,
+      prefix: this.#store.keys.prefix,
+      terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
+      card: { slots: handlers.slots, readsJournals: true },
+      health: this.#health,
+      onJoined: () => this.#catchUp(),
+      onDeparture: () => this.#catchUp(),
+      onLost: (membership) => this.#onLost(membership),
+      onChanges: (changes, revision) => this.#onChanges(changes, revision),
+      onDenied: (error) => this.#onTrouble(error),
+      onFailure: (error) => this.#fail(error),
+    });
   }
 
   #newIntake(): Intake {
@@ -186,7 +202,6 @@ export class QueueWorker<Data> implements Worker {
       pauses: this.#pauses,
       notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false },
       onEnded: (job) => this.#onEnded(job),
-      onBroken: (error) => this.#onBroken(error),
       onFull: (job, error) => this.#onFull(job, error),
     };
   }
@@ -208,9 +223,11 @@ export class QueueWorker<Data> implements Worker {
     scope?.enter();
     // Leave part of the engine's time for handing back the jobs that are still running.
     const forgetStop = scope?.onStop((_, timeoutMs) => {
+      this.#health.close();
       this.#drain(Math.max(timeoutMs / 2, timeoutMs - RELEASE_TIMEOUT_MS));
     });
     const forgetClose = internalsOf(client).onClose?.(() => {
+      this.#health.close();
       this.#fail(new EngineError("CLOSED", "the worker's client was closed"));
     });
     this.#cleanups.push(() => {
@@ -354,7 +371,11 @@ export class QueueWorker<Data> implements Worker {
     if (this.#presence.membership !== claim.membership) return;
     const job = new RunningJob(claim, this.#host);
     this.#jobs.set(job, job);
-    if (claim.isSuspect) this.#suspects.onStarted(job, claim.job.record);
+    if (claim.isSuspect) {
+      if (!this.#suspects.admit(job, claim.job.record)) return job.skip();
+      // Other jobs may be waiting behind more suspects than an exchange looks past.
+      this.#claimer.useTxnOnce();
+    }
     if (this.#state === "releasing") return job.skip();
     if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
       return job.skip();
@@ -477,7 +498,8 @@ export class QueueWorker<Data> implements Worker {
   #onBroken(error: unknown): void {
     if (this.#state === "closed" || this.#breakage !== undefined) return;
     this.#breakage = error;
-    this.#reports.trouble("a worker has stopped", error);
+    this.#health.stopped(error);
+    this.#reports.outage("a worker has stopped", error);
     if (this.#state === "running") this.#drain(closeTimeoutMs);
   }
 
@@ -515,7 +537,8 @@ export class QueueWorker<Data> implements Worker {
 
   #fail(error: unknown): void {
     if (this.#state === "closed") return;
-    if (!isEngineError(error, "CLOSED")) this.#reports.trouble("a worker has stopped", error);
+    if (!isEngineError(error, "CLOSED")) this.#reports.outage("a worker has stopped", error);
+    this.#health.stopped(error);
     this.#stop(error);
   }
 

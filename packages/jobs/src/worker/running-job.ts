@@ -46,8 +46,6 @@ export interface AttemptHost<Data> {
   /** The notices that apply to all attempts of the worker. */
   notices: Notices;
   onEnded(job: RunningJob<Data>): void;
-  /** Called when the handler cannot be started for any job. */
-  onBroken(error: unknown): void;
   /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
@@ -160,7 +158,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     try {
       this.resetData();
       if (handlers.reserve !== undefined) {
-        await handlers.reserve(this).catch((error: unknown) => this.#handBack(error));
+        if (!(await handlers.reserve(this))) this.skip();
         if (this.outcome !== undefined) return;
       }
       if (timeoutMs !== undefined)
@@ -267,12 +265,6 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   failInstead(error: unknown): void {
     this.outcome = this.#failureOf(error);
     this.error = error;
-  }
-
-  #handBack(error: unknown): void {
-    if (this.outcome !== undefined) return;
-    this.#host.onBroken(error);
-    this.skip();
   }
 
   resetData(): void {

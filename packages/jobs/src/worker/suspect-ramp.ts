@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@d-engine/core";
-import type { JobRecord } from "../store/job-record.js";
+import { isPrimeSuspect, type JobRecord } from "../store/job-record.js";
 
 /** The head start of the first suspect. That of the nth is an nth of it, so the pace grows exponentially. */
 const headStartMs = { early: 500, lastAttempt: 1_000, excusedOnce: 10_000 };
@@ -15,6 +15,9 @@ const restartMs = 5_000;
 export class SuspectRamp {
   /** Whether the next suspect has to wait. */
   isHolding = false;
+  /** Whether a prime suspect is waiting for the others to end. Only a transaction can look past it. */
+  avoidsPrime = false;
+  readonly #running = new Set<object>();
   readonly #clock: Clock;
   readonly #onOpen: () => void;
   /** The running suspects whose head starts last, each with the end of its own. */
@@ -34,8 +37,15 @@ export class SuspectRamp {
     return this.#started === 0 || this.#isStale ? 1 : Math.ceil(this.#started * claimFraction);
   }
 
-  onStarted(attempt: object, record: JobRecord): void {
-    if (this.#isStale) this.#started = 0;
+  /** Notes the start of a suspect. Returns false if it must be handed back instead. */
+  admit(attempt: object, record: JobRecord): boolean {
+    const isPrime = isPrimeSuspect(record);
+    if (isPrime && this.#running.size > 0) {
+      this.avoidsPrime = true;
+      return false;
+    }
+    if (isPrime || this.#isStale) this.#started = 0;
+    this.#running.add(attempt);
     const fromMs = Math.max(
       this.#clock.nowMs(),
       ...[...this.#ahead.values()].filter(Number.isFinite),
@@ -43,10 +53,14 @@ export class SuspectRamp {
     this.#ahead.set(attempt, fromMs + headStartMsOf(record) / ++this.#started);
     this.isHolding = true;
     this.#openInTime();
+    return true;
   }
 
   onEnded(attempt: object): void {
-    if (this.#ahead.delete(attempt)) this.#openInTime();
+    if (!this.#running.delete(attempt)) return;
+    const freesPrime = this.avoidsPrime && this.#running.size === 0;
+    if (freesPrime) this.avoidsPrime = false;
+    if (this.#ahead.delete(attempt) || freesPrime) this.#openInTime();
   }
 
   stop(): void {

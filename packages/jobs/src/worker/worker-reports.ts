@@ -83,6 +83,11 @@ export class WorkerReports<Data> {
     this.#warn(`${what} of a job is waiting for free space`, refusal);
   }
 
+  /** Warns that the worker cannot work, even if the same error was reported before. */
+  outage(what: string, error: unknown): void {
+    this.#warn(what, error);
+  }
+
   /** Warns once about an error that repeats. */
   trouble(what: string, error: unknown): void {
     const { message } = describeError(error);

@@ -1,5 +1,5 @@
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { isPassing, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
+import { isPassing, PartHealth, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { HistoryRecorder, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
@@ -9,7 +9,7 @@ import { connectionClosed, isLockGone } from "../errors.js";
 import { historySourceOf } from "../history-source.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.js";
-import type { QueueKeys } from "../queue-keys.js";
+import { listedName, type QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import type { Draft } from "../store/draft.js";
 import { readEntries } from "../store/reads.js";
@@ -53,6 +53,7 @@ export class Consumer {
   readonly #held: HeldJobs;
   #terms: LockTerms | undefined;
   #presence: Presence | undefined;
+  #health: PartHealth | undefined;
   #history: HistoryRecorder | undefined;
   #forgetEngine: (() => void) | undefined;
   /** Whether the engine is closing or closed. BullMQ's worker then idles until it is closed too. */
@@ -281,6 +282,7 @@ export class Consumer {
   }
 
   async #leave(): Promise<void> {
+    this.#health?.close();
     this.#recoveryTimer?.cancel();
     await this.#recovery;
     await Promise.all([this.#history?.close(), this.#presence?.close()]);
@@ -375,6 +377,7 @@ export class Consumer {
     this.#forgetEngine = scope?.onStop((_, timeoutMs) => {
       void scope.running(() => this.#stop(timeoutMs));
     });
+    this.#health = new PartHealth(store.client, "bullmq", listedName(queue.qualifiedName));
     const presence: Presence = new Presence({
       client: store.client,
       prefix: queue.root,
@@ -394,7 +397,10 @@ export class Consumer {
         this.#wakeRevision = revision;
         this.#wake();
       },
+      health: this.#health,
+      onDenied: this.#report,
       onFailure: (error) => {
+        this.#health?.stopped(error);
         if (this.#failure === undefined) this.#report(error);
         this.#failure ??= error;
         void presence.close();

@@ -1,17 +1,29 @@
 import { pathToFileURL } from "node:url";
 import { systemClock } from "@d-engine/client/internal";
-import { settlesWithin } from "@d-engine/coordination/internal";
-import { EngineError, type Timer } from "@d-engine/core";
+import { settlesWithin, spread } from "@d-engine/coordination/internal";
+import { Backoff, EngineError, type Timer } from "@d-engine/core";
 import type { WorkOptions } from "../../api/worker-types.js";
 import type { Handlers, HandlersHost } from "../handlers.js";
 import type { AttemptPort } from "../steps/attempt-port.js";
 import { runnerEntry } from "./launch.js";
+import { NO_HANDLER } from "./protocol.js";
 import { KILL_GRACE_MS, Runner, type RunnerSetup } from "./runner.js";
 
 /** A runner without a job exits after this long. */
 export const IDLE_MS_MAX = 30_000;
 /** How long `close` waits. A thread that is inside a native call cannot be killed. */
 const exitMsMax = KILL_GRACE_MS + 1_000;
+const reloadBackoff = { firstMs: 500, maxMs: 10_000 };
+/** The codes of load errors that only a change to the program can fix. */
+const mistakes: readonly unknown[] = [
+  NO_HANDLER,
+  "ERR_MODULE_NOT_FOUND",
+  "MODULE_NOT_FOUND",
+  "ERR_UNKNOWN_FILE_EXTENSION",
+  "ERR_UNSUPPORTED_DIR_IMPORT",
+  "ERR_PACKAGE_PATH_NOT_EXPORTED",
+  "ERR_REQUIRE_ESM",
+];
 
 /** Runs a handler file in a pool of threads or child processes. */
 export class IsolatedHandlers<Data> implements Handlers<Data> {
@@ -24,6 +36,10 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
   readonly #reserved = new Map<AttemptPort<Data>, Runner>();
   /** Jobs whose claim was in flight when a runner started to exit. `room` keeps them few. */
   readonly #waiting = new Map<AttemptPort<Data>, () => void>();
+  readonly #backoff: Backoff;
+  /** Set from a failed load until a load succeeds. Meanwhile only the loaded runners get jobs. */
+  #reload: Timer | undefined;
+  #hasLoaded = false;
   #host: HandlersHost | undefined;
   #onEmpty: (() => void) | undefined;
 
@@ -36,6 +52,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
     const url = isPath ? pathToFileURL(file).href : String(file);
     this.slots = options?.concurrency ?? 1;
     this.#setup = { isolation: options?.isolation ?? "thread", url, ...ports };
+    this.#backoff = new Backoff(reloadBackoff, () => spread(ports.clock.nowMs()));
   }
 
   attach(host: HandlersHost): void {
@@ -43,18 +60,26 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
   }
 
   room(): number {
-    return Math.max(0, this.#vacancies - this.#waiting.size);
+    const vacancies = this.#reload === undefined ? this.#vacancies : this.#idle.size;
+    return Math.max(0, vacancies - this.#waiting.size);
   }
 
-  async reserve(attempt: AttemptPort<Data>): Promise<void> {
+  async reserve(attempt: AttemptPort<Data>): Promise<boolean> {
     while (this.#vacancies === 0) {
       await new Promise<void>((resolve) => this.#waiting.set(attempt, resolve));
     }
-    if (attempt.isOver || this.#onEmpty !== undefined) throw closedError();
-    const runner = [...this.#idle.keys()].at(-1) ?? this.#start();
-    this.#leaveIdle(runner);
-    this.#reserved.set(attempt, runner);
-    await runner.loaded;
+    if (attempt.isOver || this.#onEmpty !== undefined) return false;
+    try {
+      const runner = [...this.#idle.keys()].at(-1) ?? this.#start();
+      this.#leaveIdle(runner);
+      this.#reserved.set(attempt, runner);
+      await runner.loaded;
+      this.#hasLoaded = true;
+      return true;
+    } catch (error) {
+      if (this.#reload === undefined) this.#onLoadFailed(error);
+      return false;
+    }
   }
 
   async run(attempt: AttemptPort<Data>): Promise<unknown> {
@@ -82,7 +107,10 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
     this.#reserved.delete(attempt);
     this.#waiting.delete(attempt);
     runner?.release();
-    if (!runner?.isUsable) return;
+    if (runner?.isUsable) this.#enterIdle(runner);
+  }
+
+  #enterIdle(runner: Runner): void {
     const { clock } = this.#setup;
     const idleMs = Math.max(IDLE_MS_MAX, runner.doubtUntilMs - clock.nowMs());
     const timer = clock.setTimer(idleMs, () => this.#retire(runner));
@@ -91,6 +119,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
   }
 
   async close(): Promise<void> {
+    this.#reload?.cancel();
     const empty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
     });
@@ -103,6 +132,37 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
 
   get #vacancies(): number {
     return this.slots - this.#runners.size + this.#idle.size;
+  }
+
+  /** An import may connect to a database, and a deploy may replace the file (rule: recover-or-report). */
+  #onLoadFailed(error: unknown): void {
+    if (this.#onEmpty !== undefined) return;
+    if (!this.#hasLoaded && isMistake(Object(error).cause)) return this.#host?.onBroken(error);
+    if (this.#host?.health.failing("loading", error))
+      this.#host.reports.outage("a worker cannot start its handler, and keeps trying", error);
+    this.#reloadLater();
+  }
+
+  #reloadLater(): void {
+    this.#reload = this.#setup.clock.setTimer(this.#backoff.nextMs(), () => void this.#tryLoad());
+  }
+
+  /** Loads the file without a job, which another worker may be able to run meanwhile. */
+  async #tryLoad(): Promise<void> {
+    try {
+      if (this.#runners.size < this.slots) {
+        const runner = this.#start();
+        await runner.loaded;
+        this.#hasLoaded = true;
+        if (runner.isUsable) this.#enterIdle(runner);
+      } else if ([...this.#runners].some(({ isUsable }) => !isUsable)) return this.#reloadLater();
+    } catch (error) {
+      return this.#onLoadFailed(error);
+    }
+    this.#reload = undefined;
+    this.#backoff.reset();
+    this.#host?.health.recovered("loading");
+    this.#host?.onRoom();
   }
 
   #start(): Runner {
@@ -139,6 +199,12 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
     for (const wake of this.#waiting.values()) wake();
     this.#waiting.clear();
   }
+}
+
+function isMistake(cause: unknown): boolean {
+  // Parsing a response or a half-written file throws a `SyntaxError` too.
+  if (cause instanceof SyntaxError) return !cause.message.includes("JSON");
+  return mistakes.includes(Object(cause).code);
 }
 
 function closedError(): EngineError {

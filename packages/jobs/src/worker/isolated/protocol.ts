@@ -93,3 +93,6 @@ export interface ThreadData {
 
 /** In a child process, the pipe that nothing writes to and that closes when the parent dies. */
 export const LIFELINE_FD = 4;
+
+/** The `code` of the error for a file that exports no handler. */
+export const NO_HANDLER = "ERR_NO_JOB_HANDLER";

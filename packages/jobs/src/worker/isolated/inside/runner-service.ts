@@ -5,7 +5,14 @@ import { jobContexts } from "../../../api/trace-context.js";
 import type { Notices } from "../../steps/attempt-port.js";
 import { type PackedError, packError, unpackError } from "../packed-errors.js";
 import { Peer } from "../peer.js";
-import type { AttemptStart, HandlerEnd, RunnerCalls, TxChange, WorkerCalls } from "../protocol.js";
+import {
+  type AttemptStart,
+  type HandlerEnd,
+  NO_HANDLER,
+  type RunnerCalls,
+  type TxChange,
+  type WorkerCalls,
+} from "../protocol.js";
 import { RemoteAttempt, type RunnerPorts } from "./remote-attempt.js";
 import type { WorkerLink } from "./worker-link.js";
 
@@ -37,7 +44,8 @@ export class RunnerService implements RunnerCalls {
     const handler = typeof exported === "function" ? exported : Object(exported).default;
     if (typeof handler !== "function") {
       const advice = "export the handler with `export default` or `module.exports =`";
-      throw new TypeError(`its default export is not a function; ${advice}`);
+      const error = new TypeError(`its default export is not a function; ${advice}`);
+      throw Object.assign(error, { code: NO_HANDLER });
     }
     this.#handler = handler;
   }
