@@ -35,13 +35,19 @@ const move = (from: string, to: string, size: number, ...others: string[]) =>
   });
 
 /** A transaction that puts values of the given sizes under a queue's prefix. */
-const queueTxn = (queue: string, sizes: Record<string, number>, { usesReserve = false } = {}) =>
+const queueTxn = (
+  queue: string,
+  sizes: Record<string, number>,
+  { usesReserve = false, part = "" } = {},
+) =>
   encodeKvWrite(slab, {
     kind: "txn",
-    compares: (usesReserve ? [bytes(`_coordination/${queue}/use-reserve`)] : []).map((key) => {
-      const test = { target: "createRevision", result: "equal", number: 0 } as const;
-      return { key, rangeEnd: undefined, ...test, value: bytes("") };
-    }),
+    compares: (usesReserve ? [bytes(`_coordination/${queue}/use-reserve${part}`)] : []).map(
+      (key) => {
+        const test = { target: "createRevision", result: "equal", number: 0 } as const;
+        return { key, rangeEnd: undefined, ...test, value: bytes("") };
+      },
+    ),
     success: Object.entries(sizes).map(([key, size]) => {
       return { ...putOf(`_coordination/${queue}/${key}`, ""), value: new Uint8Array(size) };
     }),
@@ -114,6 +120,19 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "an expiry", command: stamped({ kind: "expire", leases: [] }) },
   ])("accepts $name", ({ command }) => {
     expect(refusalOf(machine, command)).toBeUndefined();
+  });
+
+  it("admits a step up to the part of the job reserve that it asks for", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const step = (at: number, part: string) =>
+      queueTxn("jobs/a", { [`data/${at}`]: 512 * KIB }, { usesReserve: true, part });
+    let count = 0;
+    const counts = ["/3", "/25", "/100"].map((part) => {
+      while (count < 99 && !refusalOf(machine, step(count, part)))
+        applyNext(machine, step(count++, part));
+      return count;
+    });
+    expect(counts).toEqual([2, 16, 16]);
   });
 
   it("bounds the reserve, and keeps half of it for locks", () => {
