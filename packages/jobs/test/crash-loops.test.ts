@@ -33,7 +33,7 @@ describe("after a crash loop", () => {
   it.each([
     { afterMs: 0, attempts: 5, deaths: 5 },
     { afterMs: 0, attempts: 2, deaths: 4 },
-    { afterMs: 20_000, attempts: 2, deaths: 4 },
+    { afterMs: 20_000, attempts: 2, deaths: 5 },
   ])(
     "fails only the job that kills after $afterMs ms, with $attempts attempts",
     ({ afterMs, attempts, deaths }) =>

@@ -190,7 +190,7 @@ export function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): tr
 
 /** Whether a suspect may start only in a worker that runs no other, so that its next crash counts. */
 export function isPrimeSuspect({ startedLast = 0, excused = 0 }: JobRecord): true | undefined {
-  return startedLast >= 2 || excused >= 2 ? true : undefined;
+  return startedLast >= 2 || excused >= 3 ? true : undefined;
 }
 
 /** Several times as fast as a spread that adds properties, in Node.js 20. */

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "@d-engine/core";
 import { isPrimeSuspect, type JobRecord } from "../store/job-record.js";
 
 /** The head start of the first suspect. That of the nth is an nth of it, so the pace grows exponentially. */
-const headStartMs = { early: 500, lastAttempt: 1_000, excusedOnce: 10_000 };
+const headStartMs = { early: 500, lastAttempt: 1_000, excused: [3_000, 10_000] };
 /** One claim takes this fraction of the suspects that have started. */
 const claimFraction = 1 / 16;
 /** The ramp begins again once no suspect has been held back for this long. */
@@ -23,6 +23,8 @@ export class SuspectRamp {
   /** The running suspects whose head starts last, each with the end of its own. */
   readonly #ahead = new Map<object, number>();
   #started = 0;
+  /** The longest first head start of the suspects since the ramp began. */
+  #scaleMs = 0;
   #openedMs = 0;
   #timer: Timer | undefined;
 
@@ -44,13 +46,16 @@ export class SuspectRamp {
       this.avoidsPrime = true;
       return false;
     }
-    if (isPrime || this.#isStale) this.#started = 0;
+    const scaleMs = headStartMsOf(record);
+    // Jobs that have crashed more often must not inherit the pace of the others.
+    if (isPrime || this.#isStale || scaleMs > this.#scaleMs)
+      [this.#started, this.#scaleMs] = [0, scaleMs];
     this.#running.add(attempt);
     const fromMs = Math.max(
       this.#clock.nowMs(),
       ...[...this.#ahead.values()].filter(Number.isFinite),
     );
-    this.#ahead.set(attempt, fromMs + headStartMsOf(record) / ++this.#started);
+    this.#ahead.set(attempt, fromMs + scaleMs / ++this.#started);
     this.isHolding = true;
     this.#openInTime();
     return true;
@@ -90,6 +95,6 @@ export class SuspectRamp {
 
 /** A job may take any time to kill its process, so in the end a suspect runs without the others. */
 function headStartMsOf({ attempts, attemptsMax, excused = 0 }: JobRecord): number {
-  if (excused > 0) return excused === 1 ? headStartMs.excusedOnce : Number.POSITIVE_INFINITY;
+  if (excused > 0) return headStartMs.excused[excused - 1] ?? Number.POSITIVE_INFINITY;
   return attempts + 1 < attemptsMax ? headStartMs.early : headStartMs.lastAttempt;
 }
