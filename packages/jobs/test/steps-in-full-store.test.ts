@@ -95,15 +95,18 @@ describe("a full store", () => {
     const { jobs, client, warnings } = await testQueue(small);
     await jobs.addMany(jobsOf(3));
     const seen: string[] = [];
+    let commits = 0;
     jobs.work(async (job) => {
       await job.sleep("nap", 3_600_000);
-      await job.step("work", () => seen.push(job.id) && large);
+      await job.step("work", () => seen.push(job.id) && large, { onComplete: () => commits++ });
       seen.push(job.id);
     });
     await expect.poll(() => jobs.counts()).toMatchObject({ delayed: 3 });
     await fillReserve(client, 76);
     await jobs.runAllNow();
     await expect.poll(() => warnings.join()).toMatch(/a step of a job is waiting for free space/);
+    // By then, a worker with a free slot would have claimed the next job.
+    await expect.poll(() => commits).toBeGreaterThan(16);
     await client.deleteRange({ prefix: "filler/" });
     await jobs.result("2");
     expect(seen.join("")).toBe("001122");

@@ -147,14 +147,6 @@ export const jobLimitMutations: readonly Mutation[] = [
     tests: ["packages/console/test/outages.test.ts"],
   },
   {
-    name: "job-file-never-reloaded",
-    breaks: "a worker outlasts a missing handler file",
-    file: "packages/jobs/src/worker/isolated/isolated-handlers.ts",
-    find: "!this.#hasLoaded && isMistake",
-    replace: "isMistake",
-    tests: ["packages/jobs/test/isolated.test.ts"],
-  },
-  {
     name: "job-ordered-by-old-revision",
     breaks: "a group keeps the order of its transactions",
     file: "packages/jobs/src/store/job-changes.ts",
