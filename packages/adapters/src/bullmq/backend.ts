@@ -29,7 +29,7 @@ import { Consumer } from "./worker/consumer.js";
 import type { Ending } from "./worker/exchanger.js";
 import { TTL_MS_DEFAULT } from "./worker/lock-terms.js";
 import { trimOf } from "./worker/queue-exchange.js";
-import { type Keep, keepOf, Retention } from "./worker/retention.js";
+import { type FinishPoint, type Keep, keepOf, noteFinish, Retention } from "./worker/retention.js";
 
 const { NO_TOKEN } = transitions;
 
@@ -289,14 +289,17 @@ export class Backend extends BackendCommands implements IQueueBackend {
     const { rank } = this.#consumer;
     const dataChars = this.#consumer.held(id)?.chars ?? 0;
     let stored: transitions.Finish = how;
+    let pointOf: (() => FinishPoint) | undefined;
     const end = (job: StoredJob): void => {
       stored = transitions.fittedFinish(job, how);
       transitions.finish(job, stored);
+      pointOf = stored.isKept ? noteFinish(job) : undefined;
       if (pointsMax) countFinished(job.draft, queue.metrics(state), { now, pointsMax, rank });
     };
     const ending: Ending = {
       id: String(id),
       operation: (draft: Draft) => end(new StoredJob(draft, queue, id ?? "")),
+      keptIn: how.isKept ? `${state}/` : undefined,
       trim: how.isKept ? trimOf(state, keep, now) : undefined,
       isTrimmed: false,
     };
@@ -316,8 +319,10 @@ export class Backend extends BackendCommands implements IQueueBackend {
       );
     }
     const chars = dataChars + stored.outcome.length + (stored.failure.stacktrace?.length ?? 0);
-    if (how.isKept && !ending.isTrimmed)
-      await this.#retention.apply(state, keep, { now, chars, hasNext: next?.kind === "job" });
+    if (pointOf !== undefined && !ending.isTrimmed) {
+      const finished = { state, keep, now, point: pointOf() };
+      await this.#retention.apply(finished, { chars, hasNext: next?.kind === "job" });
+    }
     return {
       result: isAnswer(next) || next?.kind === "later" ? await this.#nextJobOf(next) : [],
       finishedOn: now,

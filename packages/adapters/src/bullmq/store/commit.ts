@@ -30,7 +30,6 @@ export async function commit(
     throw error;
   }
   if (!result.succeeded) return false;
-  draft.revision = result.revision;
   learn(draft, result);
   for (const hook of draft.afterCommit) hook();
   if (!isWhole) await removeRanges(client, draft);
@@ -95,10 +94,11 @@ function learn(draft: Draft, { results, revision }: TxnResult): void {
   }
 }
 
-/** Updates the cache with what a draft has written at `revision`. */
+/** Records that a draft has committed at `revision`, and updates the cache with its writes. */
 export function learnWrites(draft: Draft, revision: number): void {
   const { cache, clock } = draft.attempt;
   const readMs = clock.nowMs();
+  draft.revision = revision;
   cache.noteContact(revision, readMs);
   for (const [key, write] of draft.writes) {
     // Payloads and index keys are written without being read, and would only fill the cache.

@@ -23,6 +23,8 @@ import { exchangeOf, type Wanted } from "./queue-exchange.js";
 export interface Ending {
   readonly id: string;
   readonly operation: (draft: Draft) => void;
+  /** The index that the job joins, unless it is removed at once. */
+  readonly keptIn: string | undefined;
   readonly trim: ExchangeTrim | undefined;
   /** Set once an exchange has applied the trim in full. */
   isTrimmed: boolean;
@@ -117,7 +119,7 @@ export class Exchanger {
         const prepared = this.#prepare(batch);
         const result =
           prepared && (await sessionOf(client).use((one) => exchange(one, prepared.command)));
-        if (result?.succeeded) this.#settle(batch, prepared!.draft, prepared!.command, result);
+        if (result?.succeeded) this.#settle(batch, prepared!.draft, result);
         else for (const { resolve } of batch) resolve("declined");
       } catch (error) {
         // The batcher retries after a refusal, and reports one that lasts.
@@ -137,28 +139,22 @@ export class Exchanger {
     if (claimant === undefined || !this.isAvailable) return undefined;
     const draft = new Draft({ store, cache, clock, round: 0, conflicts: 0, refusal: undefined });
     const tokens: string[] = [];
-    const trims: ExchangeTrim[] = [];
+    const trims = new Map<string, ExchangeTrim>();
     let drained: { mindsDelayed: boolean } | undefined;
     for (const [at, { ending, token }] of batch.entries()) {
       if (token !== undefined) tokens.push(token);
       if (ending === undefined) continue;
       if (!succeeds(ending, draft)) return undefined;
       drained = { mindsDelayed: token !== undefined && drained?.mindsDelayed !== false };
-      const { trim } = ending;
-      if (trim !== undefined && !trims.some(({ index }) => index === trim.index)) trims.push(trim);
+      addTrim(trims, ending);
       if (draft.chars >= charsMax) this.#pending.unshift(...batch.splice(at + 1));
     }
     const wanted = tokens.length === 0 ? undefined : { ...claimant, tokens };
-    const command = exchangeOf(draft, this.#queue, { wanted, trims, drained });
+    const command = exchangeOf(draft, this.#queue, { wanted, trims: [...trims.values()], drained });
     return command && { draft, command };
   }
 
-  #settle(
-    batch: Request[],
-    draft: Draft,
-    { trims }: Exchange,
-    { revision, detail }: Exchanged,
-  ): void {
+  #settle(batch: Request[], draft: Draft, { revision, detail }: Exchanged): void {
     const { cache } = this.#store;
     const { taken, stop, peeked, isTrimBehind } = detail;
     learnWrites(draft, revision);
@@ -169,12 +165,7 @@ export class Exchanger {
     let next = 0;
     for (const request of batch) {
       const { ending, token, resolve } = request;
-      if (ending?.trim !== undefined && !isTrimBehind) {
-        const { index, keep, before } = ending.trim;
-        ending.isTrimmed = trims.some(
-          (one) => one.index === index && one.keep <= keep && one.before >= before,
-        );
-      }
+      if (ending?.trim !== undefined) ending.isTrimmed = !isTrimBehind;
       if (token === undefined) resolve(undefined);
       else if (next < taken.length) resolve(this.#claimOf(taken[next++]!, revision));
       else if (stop === "empty") resolve({ kind: "idle", isBlocked: false, dueAt });
@@ -195,6 +186,17 @@ export class Exchanger {
     const fetched = { key: this.#queue.of("data", id), isRead: text !== undefined, text: data };
     return { kind: "job", id, record, since: readySince(taken.key), data: fetched };
   }
+}
+
+/** An exchange trims after all its endings, so each trim must also keep the jobs that follow its own. */
+function addTrim(trims: Map<string, ExchangeTrim>, { keptIn, trim }: Ending): void {
+  if (keptIn === undefined) return;
+  const earlier = trims.get(keptIn);
+  if (earlier !== undefined) {
+    const keep = Math.min(earlier.keep + 1, trim?.keep ?? Number.MAX_SAFE_INTEGER);
+    const before = trim && trim.before > earlier.before ? trim.before : earlier.before;
+    trims.set(keptIn, { ...earlier, keep, before });
+  } else if (trim !== undefined) trims.set(keptIn, trim);
 }
 
 /** The cache may be out of date, so only the batcher can tell whether an error is real. */
