@@ -52,7 +52,7 @@ export const jobLimitMutations: readonly Mutation[] = [
   },
   {
     name: "bullmq-scheduler-fills-reserve",
-    breaks: "a full store keeps none of a scheduler's jobs",
+    breaks: "a full store keeps none of a scheduler's completed jobs",
     file: "packages/adapters/src/bullmq/jobs/transitions.ts",
     find: "{ ...whole, isKept: false }",
     replace: "whole",

@@ -5,6 +5,7 @@ import { clientList } from "./clients.js";
 import { dataMissing, unsupported } from "./errors.js";
 import { CHILD_LISTS, type ChildList } from "./jobs/children.js";
 import { holderOf } from "./jobs/deduplication.js";
+import { isAmbiguous, readChildIds, splitJobKey } from "./jobs/job-key.js";
 import { type JobRecord, stateOf, toJobJson } from "./jobs/job-record.js";
 import { logKey } from "./jobs/logs.js";
 import { metricsOf } from "./jobs/metrics.js";
@@ -50,8 +51,10 @@ export class BackendQueries extends EventEmitter {
     return `${this.qualifiedName}:${type}`;
   }
 
+  /** `getFlow` calls this with the keys that `getDependencies` has just returned. */
   parseNodeKey(key: string): { prefix: string; queueName: string; id: string } {
-    const [qualifiedName, id] = splitLast(key);
+    const listedId = isAmbiguous(key) ? this.#listedChild(key).id : undefined;
+    const { qualifiedName, id } = splitJobKey(key, listedId);
     const [prefix, queueName] = splitLast(qualifiedName);
     return { prefix, queueName, id };
   }
@@ -145,18 +148,23 @@ export class BackendQueries extends EventEmitter {
     const extra = await this.#extraOf(jobId);
     const isPaged = CHILD_LISTS.some((list) => opts[list]);
     const result: Record<string, unknown> = {};
+    const pages: [string, string][][] = [];
     for (const list of CHILD_LISTS.filter((one) => !isPaged || opts[one])) {
       const { cursor = 0, count = childrenPerPage } = opts[list] ?? {};
       const end = numberOf(cursor) + numberOf(count);
       // Reading one child more than the page holds shows whether there is another page.
       const read = await this.#children(extra, list, cursor, isPaged ? end : -1);
       const page = isPaged ? read.slice(0, count) : read;
+      pages.push(page);
       if (list === "unprocessed" || list === "failed") result[list] = page.map(([key]) => key);
       else if (list === "ignored") result[list] = Object.fromEntries(page);
       else result[list] = Object.fromEntries(page.map(([key, text]) => [key, JSON.parse(text)]));
       const name = `next${list.charAt(0).toUpperCase()}${list.slice(1)}Cursor`;
       if (isPaged) result[name] = read.length > count || list === "failed" ? end : 0;
     }
+    const ids = await this.#childIds(extra, pages.flat());
+    this.store.shrinkIfIdle();
+    for (const [key, id] of ids) this.#listedChild(key).id = id;
     return result;
   }
 
@@ -184,9 +192,10 @@ export class BackendQueries extends EventEmitter {
     const items = page.map(([id, text]) =>
       list === "processed" ? { id, v: JSON.parse(text) } : { id },
     );
+    const ids = await this.#childIds(extra, fetchJobs ? page : []);
     const jobs = await Promise.all(
       (fetchJobs ? items : []).map(({ id }) => {
-        const [qualifiedName, jobId] = splitLast(id);
+        const { qualifiedName, id: jobId } = splitJobKey(id, ids.get(id));
         return this.#readJob(new QueueKeys(qualifiedName), jobId);
       }),
     );
@@ -285,6 +294,15 @@ export class BackendQueries extends EventEmitter {
     return entries.map(({ key, text }) => [decodeURIComponent(key.slice(prefix.length)), text]);
   }
 
+  #childIds(extra: string, children: readonly [string, string][]): Promise<Map<string, string>> {
+    const jobKeys = children.map(([jobKey]) => jobKey);
+    return readChildIds((keys) => readTexts(this.store, keys), extra, jobKeys);
+  }
+
+  #listedChild(jobKey: string): { id?: string } {
+    return this.store.cache.memo(`child ${jobKey}`, () => ({}));
+  }
+
   async #scheduler(id: string): Promise<SchedulerRecord | undefined> {
     return await readJson(this.store, this.queue.of("scheduler", id));
   }
@@ -299,7 +317,8 @@ export class BackendQueries extends EventEmitter {
         (JSON.parse(text) as SchedulerRecord).next,
       ];
     });
-    all.sort((a, b) => a[1] - b[1]);
+    // Redis breaks a tie by the bytes of the id, whose escaped form in a key sorts differently.
+    all.sort((a, b) => a[1] - b[1] || Buffer.compare(Buffer.from(a[0]), Buffer.from(b[0])));
     return asc ? all : all.reverse();
   }
 }

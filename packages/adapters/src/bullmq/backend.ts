@@ -91,7 +91,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
     } catch (error) {
       this.#listing = undefined;
       // If this call failed, `QueueEvents` would never start to listen.
-      if (!isPassing(error)) throw error;
+      if (this.store.ready !== undefined || isEngineError(error, "CLOSED")) throw error;
       this.emit("error", error);
     }
   }

@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import type { EngineClient } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
+import { LeaseShare } from "@d-engine/jobs/internal";
 import {
   FlowProducer,
+  type Job,
   type Processor,
   Queue,
   QueueEvents,
@@ -12,7 +14,8 @@ import {
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { fillStore, testEngine, untilFull } from "../../../jobs/test/engine-bed.js";
 import { nodeClock } from "../../../storage/src/index.js";
-import { bullmqBackend } from "./index.js";
+import { bullmqBackend, inspectQueue } from "./index.js";
+import { batcherOf } from "./store/batcher.js";
 
 const connection = {};
 const root = "_coordination/bullmq/mails/";
@@ -113,15 +116,26 @@ describe("a lock that a blocked worker has not extended", () => {
     },
   );
 
-  it("expires once the worker has run for lockDuration without extending it", async () => {
-    const setTimer = nodeClock.setTimer;
-    const faster = vi.spyOn(nodeClock, "setTimer").mockImplementation((ms, callback) => {
-      return setTimer(ms === 5_000 && new Error().stack?.includes("held-jobs") ? 1 : ms, callback);
-    });
-    onTestFinished(() => faster.mockRestore());
-    const { queue, job } = await overdue();
-    await expect.poll(() => queue.remove(job.id!)).toBe(1);
-  });
+  it.each([0, 1])(
+    "expires once the worker has run for lockDuration without extending it, after %i faults",
+    async (faults) => {
+      const setTimer = nodeClock.setTimer;
+      const faster = vi.spyOn(nodeClock, "setTimer").mockImplementation((ms, callback) => {
+        return setTimer(
+          ms === 5_000 && new Error().stack?.includes("held-jobs") ? 1 : ms,
+          callback,
+        );
+      });
+      onTestFinished(() => faster.mockRestore());
+      const { client, queue, job } = await overdue();
+      if (faults > 0) {
+        const outage = new EngineError("CLUSTER_UNAVAILABLE", "no leader");
+        const move = vi.spyOn(batcherOf(client), "move").mockRejectedValueOnce(outage);
+        await expect.poll(() => move).toHaveBeenCalled();
+      }
+      await expect.poll(() => queue.remove(job.id!)).toBe(1);
+    },
+  );
 
   it("has a lease of twice lockDuration if the engine cannot renew it on standby", async () => {
     const { client } = await testEngine();
@@ -181,6 +195,15 @@ describe("a full store", () => {
     expect([kept, errors]).toEqual([[0, 0, 0, 0, 0, 1, 2, 3], []]);
   });
 
+  it("keeps failed jobs, also those of a scheduler", async () => {
+    const { client, queue, work } = await started(small);
+    await queue.add("a", {});
+    await queue.upsertJobScheduler("report", { every: 10, limit: 3 });
+    await fillStore(client);
+    work(() => Promise.reject(new Error("the bank is down")));
+    await expect.poll(() => queue.getFailedCount()).toBe(4);
+  });
+
   it("is announced once, and names the queue and removeOnComplete", async () => {
     const { queue, work, warnings } = await started({ storeBytesMax: 8_000_000 });
     work(async () => undefined);
@@ -204,6 +227,64 @@ describe("a full store", () => {
     const events = () => client.range({ prefix: `${root}events/` }, { countOnly: true });
     await expect.poll(async () => (await events()).count).toBeLessThan(20);
     expect(warnings).toEqual([]);
+  });
+});
+
+it("lets a listener outlast a refused registration", async () => {
+  const { queue, listen } = await started();
+  const refusal = new EngineError("PERMISSION_DENIED", "the role was being replaced");
+  const spy = vi.spyOn(LeaseShare, "take").mockRejectedValueOnce(refusal);
+  onTestFinished(() => spy.mockRestore());
+  const events = listen();
+  expect(await once(events, "error")).toEqual([refusal]);
+  await Promise.all([once(events, "added"), queue.add("a", {})]);
+});
+
+describe.each([
+  { prefix: "bull", childPrefix: "bull", leaves: 1 },
+  { prefix: "shop", childPrefix: "shop:eu:1", leaves: 1 },
+  { prefix: "shop:eu", childPrefix: "other", leaves: 40 },
+])("ids with colons, under $prefix and $childPrefix", ({ prefix, childPrefix, leaves }) => {
+  /** A scheduler's job with two children, of which one has `leaves` children itself. */
+  async function family() {
+    const app = await started({ txnOperationsMax: 100 });
+    const open = (name: string, prefix: string) => {
+      const queue = new Queue(name, { connection, prefix }, bullmqBackend(app.client) as never);
+      onTestFinished(() => queue.close());
+      return queue;
+    };
+    const [runs, parts] = [open("runs", prefix), open("parts", childPrefix)];
+    const top = await runs.upsertJobScheduler("eu:nightly", { every: 86_400_000 });
+    await runs.removeJobScheduler("eu:nightly");
+    const add = ({ id, queueQualifiedName: queue }: Job, jobId: string) =>
+      parts.add("part", jobId, { jobId, parent: { id: id!, queue } });
+    const middle = await add(top, "a:b:c");
+    await add(top, "plain");
+    await Promise.all(times(leaves, (at) => add(middle, `leaf::${at}`)));
+    return { ...app, runs, parts, middle, id: top.id! };
+  }
+
+  it("are found from their parent", async () => {
+    const { client, runs, flows, id } = await family();
+    const ids = ["a:b:c", "plain"];
+    const { jobs } = await runs.getDependencies(id, "pending", 0, -1);
+    expect(jobs.map((job) => job.id)).toEqual(ids);
+    const { children } = await flows.getFlow({ id, queueName: "runs", prefix });
+    expect(children!.map(({ job }) => job.id)).toEqual(ids);
+    const { steps } = (await inspectQueue(client, `${prefix}:runs`).inspect(id))!;
+    expect(steps).toMatchObject([{ children: { jobs: ids.map((id) => ({ id })) } }]);
+  });
+
+  it("are removed with their parent", async () => {
+    const { runs, parts, id } = await family();
+    expect([await runs.remove(id), await runs.count(), await parts.count()]).toEqual([1, 0, 0]);
+  });
+
+  it("can leave their parent once", async () => {
+    const { parts, middle } = await family();
+    const copy = (await parts.getJob(middle.id!))!;
+    expect(await middle.removeChildDependency()).toBe(true);
+    expect(await copy.removeChildDependency()).toBe(false);
   });
 });
 
@@ -351,6 +432,14 @@ it("lets a closing engine finish running jobs and hand back slow ones, before th
   await closing;
   expect([ran, seen, errors]).toEqual([["quick", "slow"], ["completed 1", "waiting 2"], []]);
   await Promise.all([worker.close(true), events.close()]);
+});
+
+it("lists schedulers that are due together by the bytes of their ids", async () => {
+  const { queue } = await started();
+  const ids = ["s1", "s:2", "sé"];
+  const yearly = { pattern: "0 0 1 1 *", startDate: "2100-06-01" };
+  for (const id of ids) await queue.upsertJobScheduler(id, yearly);
+  expect((await queue.getJobSchedulers(0, -1, true)).map(({ key }) => key)).toEqual(ids);
 });
 
 it("takes numbers as text", async () => {

@@ -65,7 +65,7 @@ export function listedName(qualifiedName: string): string {
   return prefix === DEFAULT_PREFIX && name ? name : qualifiedName;
 }
 
-/** Splits `PREFIX:NAME`, or a job key `PREFIX:NAME:ID`, at its last colon. */
+/** Splits `PREFIX:NAME` at its last colon. For the key of a job, see `splitJobKey`. */
 export function splitLast(text: string): [string, string] {
   const at = text.lastIndexOf(":");
   return [text.slice(0, Math.max(0, at)), text.slice(at + 1)];

@@ -1,17 +1,18 @@
 import { inSteps } from "./bulk.js";
 import { CHILD_LISTS } from "./jobs/children.js";
+import { type JobName, readChildIds, splitJobKey } from "./jobs/job-key.js";
 import { isSpared, remove, removeOne, removeUnprocessedChildren } from "./jobs/remove.js";
 import { StoredJob } from "./jobs/stored-job.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
 import { isTooLarge } from "./store/commit.js";
-import { readEntries } from "./store/reads.js";
+import { readEntries, readTexts } from "./store/reads.js";
 
 /** A job with all its descendants, or only the descendants that have neither finished nor started. */
 type Scope = "all" | "unprocessed";
 
 interface Member {
-  readonly jobKey: string;
+  readonly name: JobName;
   /** Whether the root waits for this job, directly or through others. */
   readonly isAwaited: boolean;
 }
@@ -41,10 +42,10 @@ export async function removeFamily(
   } catch (error) {
     if (!isTooLarge(error)) throw error;
   }
-  const levels = await levelsOf(store, queue, `${queue.qualifiedName}:${id}`, scope);
+  const levels = await levelsOf(store, queue, { qualifiedName: queue.qualifiedName, id }, scope);
   if (levels === undefined) return false;
   const each = <T>(members: readonly Member[], change: (job: StoredJob) => T) =>
-    inSteps(store, queue, members, (draft, { jobKey }) => change(StoredJob.at(draft, jobKey)));
+    inSteps(store, queue, members, (draft, { name }) => change(StoredJob.at(draft, name)));
   // A parent whose last children finish meanwhile must not run without the others.
   await each(levels.slice(scope === "all" ? 0 : 1, -1).flat(), (job) => {
     if (job.record.index === "waiting-children") job.update({ deferredFailure: interrupted });
@@ -62,17 +63,17 @@ export async function removeFamily(
 async function levelsOf(
   store: Batcher,
   queue: QueueKeys,
-  root: string,
+  root: JobName,
   scope: Scope,
 ): Promise<Member[][] | undefined> {
   const levels: Member[][] = [];
-  const seen = new Set([root]);
-  for (let level: Member[] = [{ jobKey: root, isAwaited: true }]; level.length > 0; ) {
+  const seen = new Set([`${root.qualifiedName}:${root.id}`]);
+  for (let level: Member[] = [{ name: root, isAwaited: true }]; level.length > 0; ) {
     levels.push(level);
     const found = await inSteps(store, queue, level, (draft, member) => {
-      const job = StoredJob.at(draft, member.jobKey);
+      const job = StoredJob.at(draft, member.name);
       const { extra } = job.record;
-      const isLeft = scope === "unprocessed" && member.jobKey !== root && isSpared(job);
+      const isLeft = scope === "unprocessed" && member.name !== root && isSpared(job);
       const prefix = extra === undefined || isLeft ? undefined : job.queue.extra(extra);
       return { ...member, prefix, isLocked: job.lockToken !== undefined };
     });
@@ -82,10 +83,12 @@ async function levelsOf(
       if (prefix === undefined) continue;
       for (const list of scope === "all" ? CHILD_LISTS : ["unprocessed"]) {
         const set = `${prefix}${list}/`;
-        for (const { key } of await readEntries(store, { prefix: set }, { keysOnly: true })) {
-          const jobKey = decodeURIComponent(key.slice(set.length));
-          if (!seen.has(jobKey))
-            level.push({ jobKey, isAwaited: isAwaited && list === "unprocessed" });
+        const entries = await readEntries(store, { prefix: set }, { keysOnly: true });
+        const jobKeys = entries.map(({ key }) => decodeURIComponent(key.slice(set.length)));
+        const ids = await readChildIds((keys) => readTexts(store, keys), prefix, jobKeys);
+        for (const jobKey of jobKeys.filter((one) => !seen.has(one))) {
+          const name = splitJobKey(jobKey, ids.get(jobKey));
+          level.push({ name, isAwaited: isAwaited && list === "unprocessed" });
           seen.add(jobKey);
         }
       }

@@ -1,8 +1,9 @@
 import { isEngineError } from "@d-engine/core";
 import type { ChildInfo, StepInfo } from "@d-engine/jobs";
 import type { ChildList } from "../jobs/children.js";
+import { type JobName, readChildIds, splitJobKey } from "../jobs/job-key.js";
 import type { JobRecord } from "../jobs/job-record.js";
-import { listedName, QueueKeys, splitLast } from "../queue-keys.js";
+import { listedName, QueueKeys } from "../queue-keys.js";
 import { entriesOf } from "../store/cache.js";
 import { parsed } from "../store/reads.js";
 import { lastErrorOf } from "./describe-job.js";
@@ -41,7 +42,12 @@ export async function readChildren(
   const jobs: ChildInfo[] = [];
   for (let from = 0; from < listed.length; from += JOBS_PER_READ) {
     const part = listed.slice(from, from + JOBS_PER_READ);
-    jobs.push(...(await Promise.all(part.map((child) => readChild(reader, child)))));
+    const jobKeys = part.map(({ jobKey }) => jobKey);
+    const ids = await readChildIds((keys) => reader.texts(keys), extra, jobKeys);
+    const names = jobKeys.map((jobKey) => splitJobKey(jobKey, ids.get(jobKey)));
+    jobs.push(
+      ...(await Promise.all(part.map((child, at) => readChild(reader, names[at]!, child)))),
+    );
   }
   const blockers = jobs.slice(0, awaited).filter(({ state }) => state === "failed");
   const ends = jobs.flatMap(({ endedAt }) => endedAt ?? []);
@@ -77,8 +83,11 @@ async function readList(
   return { count: page.count, children };
 }
 
-async function readChild(reader: QueueReader, { jobKey, list, text }: Listed): Promise<ChildInfo> {
-  const [qualifiedName, id] = splitLast(jobKey);
+async function readChild(
+  reader: QueueReader,
+  { qualifiedName, id }: JobName,
+  { list, text }: Listed,
+): Promise<ChildInfo> {
   const record = await readRecord(reader, new QueueKeys(qualifiedName).of("job", id));
   const hasFailed = list === "unprocessed" ? record?.index === "failed" : list !== "processed";
   const listedError = list === "ignored" ? { name: "Error", message: text } : undefined;

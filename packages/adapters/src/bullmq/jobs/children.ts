@@ -1,5 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { escaped } from "../queue-keys.js";
+import { childIdKey, isAmbiguous, splitJobKey } from "./job-key.js";
 import { StoredJob } from "./stored-job.js";
 
 /** The lists in which a parent keeps its children, by BullMQ's names for them. */
@@ -34,7 +35,9 @@ export function hasChild(parent: StoredJob, list: ChildList, childKey: string): 
 /** Lists a child, with its return value or the reason for its failure. */
 export function addChild(parent: StoredJob, list: ChildList, child: StoredJob, text = ""): void {
   const { draft } = parent;
-  const set = `${parent.ensureExtra()}${list}/`;
+  const extra = parent.ensureExtra();
+  if (child.id.includes(":")) draft.put(childIdKey(extra, child.jobKey), child.id);
+  const set = `${extra}${list}/`;
   const member = escaped(child.jobKey);
   if (draft.has(set + member, true)) draft.putText(set + member, text);
   else draft.insert(set, member, text);
@@ -44,6 +47,9 @@ export function addChild(parent: StoredJob, list: ChildList, child: StoredJob, t
 export function removeChild(parent: StoredJob, list: ChildList, child: StoredJob): boolean {
   if (!hasChild(parent, list, child.jobKey)) return false;
   parent.draft.remove(listOf(parent, list) ?? "", escaped(child.jobKey));
+  // A child that was added again under its id can be in two lists.
+  if (child.id.includes(":") && !CHILD_LISTS.some((other) => hasChild(parent, other, child.jobKey)))
+    parent.draft.delete(childIdKey(parent.ensureExtra(), child.jobKey));
   return true;
 }
 
@@ -56,7 +62,12 @@ export function childrenOf(parent: StoredJob, list: ChildList): StoredJob[] {
   draft.refresh(head.read);
   draft.requireNoNewKeys(head);
   const keys = draft.current(head).map(({ key }) => decodeURIComponent(key.slice(set.length)));
-  return keys.map((key) => StoredJob.at(draft, key));
+  return keys.map((key) => {
+    const id = isAmbiguous(key)
+      ? draft.get<string>(childIdKey(parent.ensureExtra(), key))
+      : undefined;
+    return StoredJob.at(draft, splitJobKey(key, id));
+  });
 }
 
 /** Lets a parent run if it is waiting and has no unprocessed children left. */

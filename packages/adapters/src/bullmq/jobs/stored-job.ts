@@ -3,11 +3,12 @@ import { WORKERS } from "@d-engine/jobs/internal";
 import { refusals } from "../errors.js";
 import { emit, wake } from "../events.js";
 import { numberOf } from "../numbers.js";
-import { escaped, type Index, QueueKeys, sortKey, splitLast } from "../queue-keys.js";
+import { escaped, type Index, QueueKeys, sortKey } from "../queue-keys.js";
 import { metaOf } from "../queue-meta.js";
 import { endOf } from "../store/cache.js";
 import type { Draft } from "../store/draft.js";
 import { checkAtCommit } from "./check-job.js";
+import type { JobName } from "./job-key.js";
 import type { JobRecord } from "./job-record.js";
 import { readyPosition } from "./ready-position.js";
 
@@ -25,9 +26,8 @@ export class StoredJob {
     this.key = queue.of("job", this.id);
   }
 
-  /** Finds a job by BullMQ's key for it, `PREFIX:NAME:ID`. */
-  static at(draft: Draft, jobKey: string): StoredJob {
-    const [qualifiedName, id] = splitLast(jobKey);
+  /** Finds a job of any queue. */
+  static at(draft: Draft, { qualifiedName, id }: JobName): StoredJob {
     return new StoredJob(draft, queueNamed(draft, qualifiedName), id);
   }
 

@@ -8,6 +8,7 @@ import { hasChild, hasChildren, reportCompletion, reportFailure, reportRetry } f
 import { releaseOnFinish } from "./deduplication.js";
 import { type Failure, fitted, shortened } from "./failure.js";
 import { nextId } from "./job-ids.js";
+import { possibleNames } from "./job-key.js";
 import { detach, expire } from "./remove.js";
 import { StoredJob } from "./stored-job.js";
 
@@ -47,13 +48,13 @@ function oneMoreAttempt({ record }: StoredJob): { attemptsMade: number } {
 export function fittedFinish({ draft, id, record }: StoredJob, whole: Finish): Finish {
   const { refusal } = draft.attempt;
   if (refusal === undefined) return whole;
+  if (whole.state === "failed") {
+    const outcome = shortened(whole.outcome, LEAN_CHARS_MAX);
+    return { ...whole, outcome, failure: fitted(draft, whole.failure) };
+  }
   // A scheduler still adds jobs to a full store, and kept ones would use up its reserve.
   const isScheduledInFull = record.repeatJobKey !== undefined && isFull(refusal);
   const how = isScheduledInFull ? { ...whole, isKept: false } : whole;
-  if (how.state === "failed") {
-    const outcome = shortened(how.outcome, LEAN_CHARS_MAX);
-    return { ...how, outcome, failure: fitted(draft, how.failure) };
-  }
   if (how.outcome.length <= LEAN_CHARS_MAX) return how;
   if (!isFull(refusal)) throw resultRefused(id, refusal);
   return { ...how, outcome: "null", failure: { failedReason: RESULT_DROPPED } };
@@ -184,10 +185,13 @@ export function changePriority(job: StoredJob, priority: number, lifo: boolean):
 /** Returns whether the job was still one of its parent's unprocessed children. */
 export function leaveParent(job: StoredJob, parentKey: string | undefined): boolean {
   const command = "removeChildDependency";
-  job.required(command);
-  if (!parentKey || !StoredJob.at(job.draft, parentKey).exists) {
-    throw refusals.noParent(String(parentKey), command);
-  }
+  const { parent } = job.required(command);
+  // A job that has already left its parent no longer knows the parent's id.
+  const exists = (key: string) =>
+    parent?.jobKey === key
+      ? parent.exists
+      : possibleNames(key).some((name) => StoredJob.at(job.draft, name).exists);
+  if (!parentKey || !exists(parentKey)) throw refusals.noParent(String(parentKey), command);
   if (!detach(job)) return false;
   job.update({ parent: undefined });
   return true;

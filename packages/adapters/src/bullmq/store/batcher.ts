@@ -104,6 +104,11 @@ export class Batcher {
     if (this.#pending.length > 0) await Promise.allSettled([this.#last]);
   }
 
+  /** Enforces the limit of the cache for a client that only reads. A batch does so when it ends. */
+  shrinkIfIdle(): void {
+    if (!this.#isRunning) this.cache.shrink();
+  }
+
   async #start(): Promise<void> {
     try {
       if (this.ready !== undefined) await this.ready;

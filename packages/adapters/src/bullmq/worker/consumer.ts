@@ -80,7 +80,7 @@ export class Consumer {
   constructor(setup: ConsumerSetup) {
     this.#setup = setup;
     this.#exchanger = new Exchanger(setup.store, setup.queue, () => this.#claimant);
-    this.#held = new HeldJobs(setup.store, (job) => void this.#endGrace(job).catch(this.#report));
+    this.#held = new HeldJobs(setup.store, (job) => void this.#endGrace(job));
   }
 
   get rank(): number {
@@ -329,11 +329,19 @@ export class Consumer {
   }
 
   /** Lets the lock of a job that BullMQ has dropped, or never got, expire when it would on Redis. */
-  async #endGrace({ id, token, isUnknown }: HeldJob): Promise<void> {
+  async #endGrace(dropped: HeldJob): Promise<void> {
+    const { id, token, isUnknown } = dropped;
     const { store, queue } = this.#setup;
-    const active = isUnknown ? await readEntries(store, { prefix: queue.index.active }) : undefined;
-    const ids = active?.map(({ text }) => text) ?? [id];
-    await Promise.all(ids.map((one) => this.#change(one, (job) => endGrace(job, token))));
+    try {
+      const active = isUnknown && (await readEntries(store, { prefix: queue.index.active }));
+      const ids = active?.map(({ text }) => text) ?? [id];
+      await Promise.all(ids.map((one) => this.#change(one, (job) => endGrace(job, token))));
+    } catch (error) {
+      this.#report(error);
+      // The next tick tries again. Otherwise the job, and its scheduler, would wait out the grace.
+      const mayRetry = isPassing(error) && !this.#isClosed && !this.#isStopping;
+      if (mayRetry && this.held(id) === undefined) this.#held.add(dropped);
+    }
   }
 
   /** The terms of a claim, unless this backend must not claim now. */
