@@ -3,16 +3,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.js";
+import { seed as runSeed } from "../seed.js";
 import { repeats } from "../thorough.js";
 import { compareSeed } from "./bullmq/comparison.js";
 import { reportSkipped } from "./foreign-client.js";
 
 const stepsPerSeed = 80;
 
+const drawn = `${runSeed}-${runSeed + repeats(10) - 1}`;
 /** `BULLMQ_SEEDS=17` runs one seed, and `BULLMQ_SEEDS=100-500` a range. */
-const [first = 1, last = first] = (process.env.BULLMQ_SEEDS ?? `1-${repeats(10)}`)
-  .split("-")
-  .map(Number);
+const [first = 1, last = first] = (process.env.BULLMQ_SEEDS ?? drawn).split("-").map(Number);
 /** In seed 7, a job ends and asks for the next while a delayed job is due. */
 const pinned = process.env.BULLMQ_SEEDS === undefined ? [7] : [];
 const range = Array.from({ length: last - first + 1 }, (_, at) => first + at);

@@ -45,15 +45,17 @@ export async function compareSeed(
   ].join("\n");
 }
 
-/** Drops ever smaller runs of steps, as long as the last step still shows a difference. */
+/** Drops ever smaller runs of steps, as long as the last step still differs at the same path. */
 async function shrink(port: number, retention: Retention, found: Mismatch): Promise<Mismatch> {
   const untilMs = performance.now() + shrinkMsMax;
+  const pathOf = ({ differences }: Mismatch) => differences[0]!.split("\n", 1)[0];
   let best = found;
   for (let size = found.steps.length >> 1; size >= 1; size >>= 1) {
     for (let end = best.steps.length - 1; end > 0 && performance.now() < untilMs; end -= size) {
       const fewer = best.steps.filter((_, at) => at < end - size || at >= end);
       const mismatch = await compare(port, retention, (_, done) => fewer[done]);
-      if (mismatch?.steps.length === fewer.length) best = mismatch;
+      if (mismatch?.steps.length === fewer.length && pathOf(mismatch) === pathOf(found))
+        best = mismatch;
     }
   }
   return best;

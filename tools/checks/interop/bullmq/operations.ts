@@ -41,6 +41,8 @@ async function call({ queues, flows }: Application, operation: Operation): Promi
   const manual = queues[operation.queue];
   // BullMQ changes some of the options that it is given.
   const copy = structuredClone(operation);
+  if (copy.kind === "queue" && copy.method === "addBulk")
+    return await bulkOutcome(invoke(manual.queue, copy.method, copy.args) as Promise<Job[]>);
   if (copy.kind === "queue") return await invoke(manual.queue, copy.method, copy.args);
   if (copy.kind === "next") return await manual.worker.getNextJob(TOKEN, { block: false });
   if (copy.kind === "flow") return idsOf(await flows.add(copy.flow));
@@ -53,6 +55,20 @@ async function call({ queues, flows }: Application, operation: Operation): Promi
   if (copy.method === "moveToCompleted") return nextJobOf(result);
   // The time left of a rate limit is measured by the clock of Redis, so only its sign is compared.
   return copy.method === "moveToWait" ? Math.sign(result as number) : result;
+}
+
+/**
+ * Reduces a refusal to its code. Known difference: Redis returns that code as the ID of the refused
+ * job, while our backend rejects the call. Both add the other jobs.
+ */
+async function bulkOutcome(adding: Promise<Job[]>): Promise<unknown> {
+  try {
+    const jobs = await adding;
+    return jobs.find(({ id }) => Number(id) < 0)?.id ?? jobs;
+  } catch (error) {
+    if (Object(error).code < 0) return Object(error).code;
+    throw error;
+  }
 }
 
 /** Reduces the result of `fetchNext` to the job's ID and whether a rate limit held it back. */

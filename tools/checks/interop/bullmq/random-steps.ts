@@ -17,7 +17,7 @@ const PARENT_POLICIES = [
   "removeDependencyOnFailure",
 ];
 const DEDUPLICATION_IDS = ["d1", "d2"];
-const SCHEDULER_IDS = ["s1", "s2"];
+const SCHEDULER_IDS = ["s1", "s:2"];
 
 /** The weight of each family of operations. A run leaves out some, to go deeper in the others. */
 const OPTIONAL = { bulk: 2, flow: 5, move: 8, edit: 6, remove: 4, sweep: 3, limit: 3, schedule: 4 };
