@@ -85,7 +85,7 @@ function* checkAdd(job: JobHistory, history: History): Generator<Finding> {
   if (add?.kind !== "notAdded") return;
   const isExplained =
     (add.code === "INVALID_REQUEST" && isTooLarge) ||
-    (add.code === "DISK_FULL" && history.plan.round !== "roomy") ||
+    (add.code === "DISK_FULL" && !history.plan.hasRoom) ||
     history.killsBetween(addingMs!, add.atMs) > 0;
   if (!isExplained) yield ["add", `${size} was not added: ${add.code}: ${add.message}`];
   if (add.isRefused && (runs.length > 0 || (seen && seen.stored.state !== "gone"))) {
@@ -136,7 +136,7 @@ function* checkEnd(job: JobHistory, history: History): Generator<Finding> {
   const last = runs.at(-1);
   if (seen === undefined || (last === undefined && add?.kind !== "added")) return;
   const { stored } = seen;
-  const { api, round, keep } = history.plan;
+  const { api, hasRoom, keep } = history.plan;
   const kills = history.killsBetween(last?.startMs ?? addingMs!, seen.atMs);
   const hasEnded = last !== undefined && isFinal(planned, last);
   const isSettled = hasEnded && !history.wasKilled(last.pid, seen.atMs);
@@ -152,8 +152,12 @@ function* checkEnd(job: JobHistory, history: History): Generator<Finding> {
     const ran = `${runs.length} of ${planned.attempts} attempts and ${kills} kills`;
     yield ["runs", `is ${stored.state} after ${ran}${why}`];
   } else if (stored.state !== "gone") yield* checkOutcome(planned, last, stored, history);
-  else if (api === "bullmq" || round === "roomy") {
-    const isKept = statesAfter(planned, last).every((state) => keep[state].kind === "all");
+  else {
+    // `queue()` makes room by removing completed jobs.
+    const isSafe = (state: string) => state === "failed" || api === "bullmq" || hasRoom;
+    const isKept = statesAfter(planned, last).every(
+      (state) => keep[state].kind === "all" && isSafe(state),
+    );
     if (isKept) yield ["kept", "is gone"];
   }
 }
@@ -164,7 +168,7 @@ function* checkOutcome(
   stored: Stored,
   history: History,
 ): Generator<Finding> {
-  const { api, round } = history.plan;
+  const { api, hasRoom: isRoomy } = history.plan;
   const hasReturned = last.end?.kind === "returned";
   const did = hasReturned ? `returned ${planned.resultBytes ?? 0} bytes` : "threw";
   if (!statesAfter(planned, last).includes(stored.state)) {
@@ -174,7 +178,6 @@ function* checkOutcome(
   if (stored.claims !== last.claim) {
     yield ["attempts", `ended in claim ${last.claim}, but has ${stored.claims} stored`];
   }
-  const isRoomy = round === "roomy";
   if (!hasReturned) {
     if (stored.error === "other" || (stored.error === "cut" && isRoomy)) {
       yield ["outcome", `threw ${planned.errorBytes} bytes, but has the error ${stored.errorText}`];

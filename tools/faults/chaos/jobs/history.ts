@@ -51,6 +51,7 @@ export class History {
   readonly kills: Kill[] = [];
   readonly reports: Extract<Entry, { kind: "reported" }>[] = [];
   readonly violations: Violation[] = [];
+  readonly notes: string[] = [];
   wasProbeRefused = false;
 
   constructor(plan: Plan) {
@@ -87,6 +88,8 @@ export class History {
       case "full":
         this.wasProbeRefused = true;
         return;
+      case "noted":
+        return void this.notes.push(entry.message);
       case "reported":
         return void this.reports.push(entry);
       case "violation":

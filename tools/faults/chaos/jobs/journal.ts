@@ -44,6 +44,8 @@ export type Event =
   | { readonly kind: "killing" | "killed"; readonly victim: number }
   /** The store has refused a small write. */
   | { readonly kind: "full" }
+  /** A figure for the summary. */
+  | { readonly kind: "noted"; readonly message: string }
   /** An error that breaks no rule by itself, such as one that a worker has reported. */
   | { readonly kind: "reported"; readonly code: string; readonly message: string }
   | { readonly kind: "violation"; readonly rule: string; readonly message: string };

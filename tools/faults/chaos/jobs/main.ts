@@ -5,21 +5,23 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { buildOf, commitOf } from "../versions/old-build.js";
-import type { FeatureOptions } from "./features/feature-plan.js";
-import { runFeatureRound } from "./features/process-stage.js";
-import { APIS, type PlanOptions, ROUNDS, replayCommand } from "./plan.js";
-import { runRound } from "./run-round.js";
-
-const rounds = [...ROUNDS, "features"] as const;
+import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.js";
+import type { RoundOptions } from "./participant-process.js";
+import { APIS, ROUNDS, replayCommand } from "./plan.js";
 
 const help = `Runs jobs through queue() and BullMQ in processes that share a directory, and kills and blocks
 those processes. Payloads, results and errors range from 0 bytes to beyond the limit. Each seed has
 four rounds for each API: one with room, and one each in which the backlog, the results and the
 errors fill the store. Every job must run with its data, finish once, and leave no keys behind.
 
-queue() has a fifth round, features, with steps, waits, children, hooks, dedupe, batches and repairs,
-in which processes are also frozen and restarted. A stored step must never run again, no signal may
-be lost, and every job must end. With --old, it runs only if --round names it.
+With --old, these further rounds run only if --round names them. The last three need queue().
+
+  pool      The host's thread pool is saturated. Writes, jobs and a lock must go on.
+  expiry    Up to 400,000 keys expire at once. Lists and jobs must not wait for their removal.
+  features  Steps, waits, children, hooks, dedupe, batches and repairs, while processes are also
+            frozen and restarted. No stored step may run again, and no signal may be lost.
+  crashes   A job that kills its worker must fail alone, and slots must fill after a crash loop.
+  steps     Steps fill the store. Every job must end, concurrency must hold, and failed jobs stay.
 
 Usage: npm run job-faults -- [options]
 
@@ -27,9 +29,9 @@ Usage: npm run job-faults -- [options]
   --seeds N       number of consecutive seeds (default 1)
   --minutes N     start new seeds for this long instead
   --api NAME      only ${APIS.join(" or ")}
-  --round NAME    only one of ${rounds.join(", ")}
+  --round NAME    only one of ${ALL_ROUNDS.join(", ")}
   --quick         block for 1 to 3 s only; otherwise one block per round lasts 12 to 35 s.
-                  In the round features, also run fewer jobs and faults
+                  In the further rounds, also run fewer jobs and faults
   --build PATH    test another built checkout
   --old REVISION  test a commit of this repository, built once in DIR/versions
   --dir DIR       folder for data and journals, kept after a failure (default ./.chaos)
@@ -59,15 +61,16 @@ function parse() {
   if (build !== undefined && !existsSync(join(build, "lib", "jobs.cjs"))) {
     throw new RangeError(`--build must be a built checkout, but ${build} has no lib/jobs.cjs`);
   }
-  if (values.round === "features" && values.api === "bullmq")
-    throw new RangeError("the round features needs --api queue");
+  const rounds = chosen("round", values.round, old && !values.round ? ROUNDS : ALL_ROUNDS);
+  if (values.api === "bullmq" && !rounds.some((round) => roundOptions(0, "bullmq", round, "full")))
+    throw new RangeError(`the round ${values.round} needs --api queue`);
   const unlimited = Number.POSITIVE_INFINITY;
   return {
     firstSeed: integer("seed", values.seed, 0),
     seeds: minutes === undefined ? integer("seeds", seeds ?? "1", 1) : unlimited,
     durationMs: minutes === undefined ? unlimited : integer("minutes", minutes, 1) * 60_000,
     apis: chosen("api", values.api, APIS),
-    rounds: chosen("round", values.round, old && !values.round ? ROUNDS : rounds),
+    rounds,
     hasLongBlock: !values.quick,
     build: build && resolve(build),
     old,
@@ -98,16 +101,14 @@ async function buildUnderTest({ build, old, dir }: Settings): Promise<string> {
 
 /** Resolves to whether the round has passed. */
 async function play(
-  planOptions: PlanOptions | FeatureOptions,
+  planOptions: RoundOptions,
   build: string,
   settings: Settings,
 ): Promise<boolean> {
   const { seed, round } = planOptions;
-  const api = round === "features" ? "queue" : planOptions.api;
+  const api = "api" in planOptions ? planOptions.api : "queue";
   const folder = join(settings.dir, `jobs-${seed}-${api}-${round}-pid-${process.pid}`);
-  const { summary, failures } = await (round === "features"
-    ? runFeatureRound({ planOptions, build, folder })
-    : runRound({ planOptions, build, folder }));
+  const { summary, failures } = await runAnyRound({ planOptions, build, folder });
   console.log(`seed ${seed}, ${api}, ${round}: ${summary}`);
   if (failures.length === 0) {
     await rm(folder, { recursive: true });
@@ -131,10 +132,8 @@ async function main(settings: Settings): Promise<number> {
     console.error(`seed ${seed}`);
     for (const api of apis) {
       for (const round of settings.rounds) {
-        if (round === "features" && api !== "queue") continue;
-        const options: PlanOptions | FeatureOptions =
-          round === "features" ? { seed, round, scale } : { seed, api, round, hasLongBlock };
-        passed.push(await play(options, build, settings));
+        const options = roundOptions(seed, api, round, scale);
+        if (options !== undefined) passed.push(await play(options, build, settings));
       }
     }
   }

@@ -7,14 +7,18 @@ import type * as Engines from "d-engine";
 import { bullmqApi } from "./bullmq-api.js";
 import { ProcessActor } from "./features/process-actor.js";
 import { Journal } from "./journal.js";
+import { Neighbor } from "./neighbor.js";
 import { HandlerError, Participant } from "./participant.js";
 import type { Call, ParticipantSetup, Reply } from "./participant-process.js";
 import { drawPlan } from "./plan.js";
 import { queueApi } from "./queue-api.js";
+import { SetbackActor } from "./setbacks/setback-actor.js";
+import { drawSetbackPlan, isSetback } from "./setbacks/setback-plan.js";
 
 const setup = JSON.parse(process.argv[2]!) as ParticipantSetup;
 const { build, folder, mayHost, planOptions } = setup;
-const plan = planOptions.round === "features" ? undefined : drawPlan(planOptions);
+const plan = "api" in planOptions ? drawPlan(planOptions) : undefined;
+const storeBytesMax = (isSetback(planOptions) ? drawSetbackPlan(planOptions) : plan)?.storeBytesMax;
 const journal = new Journal(folder);
 /** The checks of the round `features` replay the whole history. */
 const wholeHistory = { historyEventsMax: 10_000_000, historyBytesMax: 1_024 ** 3 };
@@ -30,7 +34,7 @@ function onError(error: unknown): void {
 /** Tries again while the host is blocked, or while there is none and this process may not host. */
 async function startEngine(): Promise<Engines.SharedEngine> {
   const { SharedEngine } = load("d-engine") as typeof Engines;
-  const settings = { mayHost, ...(plan ? { storeBytesMax: plan.storeBytesMax } : wholeHistory) };
+  const settings = { mayHost, ...(storeBytesMax ? { storeBytesMax } : wholeHistory) };
   for (;;) {
     try {
       return await SharedEngine.start(join(folder, "data"), settings);
@@ -42,6 +46,7 @@ async function startEngine(): Promise<Engines.SharedEngine> {
 }
 
 function roleOf(engine: Engines.SharedEngine): object {
+  if (isSetback(planOptions)) return new SetbackActor(engine.client(), folder, load);
   if (plan === undefined) return new ProcessActor(engine, setup, load);
   const apiSetup = { plan, client: engine.client(), load, onError };
   const api = plan.api === "queue" ? queueApi(apiSetup) : bullmqApi(apiSetup);
@@ -54,13 +59,17 @@ function block(forMs: number, computes: boolean): void {
   while (performance.now() < endMs);
 }
 
-/** Returns the round's role, with the calls that all rounds share. */
-async function start(): Promise<object> {
+/** Returns the round's role, and the objects with the calls that all rounds share. */
+async function start(): Promise<object[]> {
   const engine = await startEngine();
   void engine.closed.then((error) => {
     if (error !== undefined) throw new Error("the engine has closed", { cause: error });
   });
-  return Object.assign(roleOf(engine), { hostPid: () => engine.host?.pid, block });
+  return [
+    roleOf(engine),
+    new Neighbor(engine, journal, folder, load),
+    { hostPid: () => engine.host?.pid, block },
+  ];
 }
 
 const started = start();
@@ -69,7 +78,7 @@ process.removeAllListeners("warning").on("warning", onError);
 process.stdin.on("end", () => process.exit());
 eachLine(process.stdin, async (line) => {
   const { id, name, args } = JSON.parse(line) as Call;
-  const participant = await started;
+  const participant = (await started).find((one) => name in one)!;
   let reply: Reply;
   try {
     reply = { id, result: await Reflect.apply(Reflect.get(participant, name), participant, args) };

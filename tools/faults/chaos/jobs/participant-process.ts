@@ -5,8 +5,11 @@ import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
 import type { FeatureOptions } from "./features/feature-plan.js";
 import type { PlanOptions } from "./plan.js";
+import type { SetbackOptions } from "./setbacks/setback-plan.js";
 
-export interface RoundSetup<Options = PlanOptions | FeatureOptions> {
+export type RoundOptions = PlanOptions | FeatureOptions | SetbackOptions;
+
+export interface RoundSetup<Options = RoundOptions> {
   /** The built checkout under test. */
   readonly build: string;
   /** A new folder for the data directory and the journal. */

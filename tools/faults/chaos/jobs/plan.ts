@@ -1,13 +1,14 @@
 import { Prng } from "@d-engine/harness";
 import { logUniformInteger, times } from "./draws.js";
-import type { FeatureOptions } from "./features/feature-plan.js";
 
 export const APIS = ["queue", "bullmq"] as const;
 export type Api = (typeof APIS)[number];
 
 /** The rounds of a seed, named after what fills the store. In `roomy` nothing does. */
 export const ROUNDS = ["roomy", "backlog", "results", "errors"] as const;
-export type Round = (typeof ROUNDS)[number];
+/** Rounds with room, in which the application saturates its thread pool, or its cache expires. */
+export const NEIGHBOR_ROUNDS = ["pool", "expiry"] as const;
+export type Round = (typeof ROUNDS | typeof NEIGHBOR_ROUNDS)[number];
 
 /** The default limit on a stored value. */
 export const VALUE_BYTES_MAX = 1_048_576;
@@ -45,11 +46,15 @@ export interface Wave {
 
 export type Fault = {
   readonly target: "host" | "guest";
-  /** Added while the fault strikes, starting `leadMs` earlier. */
+  /** Added while the fault strikes, for a kill or a block starting `leadMs` earlier. */
   readonly wave: Wave;
   readonly leadMs: number;
 } & (
   | { readonly kind: "kill" }
+  /** The pool stays saturated for `forMs`, and until the wave has run and `writtenMib` are stored. */
+  | { readonly kind: "pool"; readonly forMs: number; readonly writtenMib: number }
+  /** Keys are written for `forMs`, so their number follows the speed of the machine. */
+  | { readonly kind: "expiry"; readonly forMs: number; readonly keysMax: number }
   | {
       readonly kind: "block";
       readonly forMs: number;
@@ -69,6 +74,8 @@ export type Keep =
 export interface Plan {
   readonly api: Api;
   readonly round: Round;
+  /** Whether the store never fills. */
+  readonly hasRoom: boolean;
   readonly storeBytesMax: number;
   /** The concurrency of each worker process. */
   readonly slots: readonly number[];
@@ -91,15 +98,18 @@ export interface PlanOptions {
 
 const kib = 1_024;
 const mib = 1_024 * kib;
+const roomyBytes = 512 * mib;
 
 export function drawPlan(options: PlanOptions): Plan {
   return new Planner(options).plan();
 }
 
-export function replayCommand(options: PlanOptions | FeatureOptions): string {
+export function replayCommand(
+  options: PlanOptions | { seed: number; round: string; scale: string },
+): string {
   const { seed, round } = options;
   const [api, isQuick] =
-    round === "features"
+    "scale" in options
       ? ["queue", options.scale === "quick"]
       : [options.api, !options.hasLongBlock];
   return `npm run job-faults -- --seed ${seed} --api ${api} --round ${round}${isQuick ? " --quick" : ""}`;
@@ -132,8 +142,11 @@ class Planner {
     // BullMQ claims in bulk only when jobs end, so its first claims must not empty the queue.
     if (isRoomy)
       this.#slots[0] = api === "queue" ? random.between(300, 500) : random.between(25, 50);
+    const hasNeighbor = round === "pool" || round === "expiry";
+    // Jobs must run while the cues hold their slots.
+    if (hasNeighbor) this.#slots = times(random.between(2, 3), () => this.#size(5, 100));
     const quotaKib = round === "errors" ? 3_072 : random.between(3_072, 4_096);
-    this.#storeBytesMax = isRoomy ? 512 * mib : quotaKib * kib;
+    this.#storeBytesMax = isRoomy || hasNeighbor ? roomyBytes : quotaKib * kib;
   }
 
   plan(): Plan {
@@ -152,6 +165,7 @@ class Planner {
     return {
       api,
       round,
+      hasRoom: this.#storeBytesMax === roomyBytes,
       storeBytesMax: this.#storeBytesMax,
       slots: this.#slots,
       startsAlone: round === "roomy" || random.chance(0.3),
@@ -182,6 +196,9 @@ class Planner {
         const sure = [...large, ...retried, ...this.#mixed(60)];
         return { sure, surplus: random.shuffle([...this.#atTheLimit(), ...this.#mixed(40)]) };
       }
+      case "pool":
+      case "expiry":
+        return { sure: this.#mixed(60), surplus: [] };
       case "backlog": {
         const dataBytes = random.between(7, 10) * kib;
         const outage = () => ({
@@ -219,6 +236,7 @@ class Planner {
   #faults(): Fault[] {
     const random = this.#random;
     const { round, hasLongBlock } = this.#options;
+    if (round === "pool" || round === "expiry") return this.#neighborFaults(round);
     const targets = this.#slots.length > 1 ? (["host", "guest"] as const) : (["host"] as const);
     const strikes = (["kill", "block"] as const).flatMap((kind) =>
       (round === "roomy" ? targets : [random.pick(targets)]).map((target) => ({ kind, target })),
@@ -238,6 +256,24 @@ class Planner {
         overlaps: random.chance(0.3),
       };
     });
+  }
+
+  /** A kill comes first in some rounds, so that the host is one that has taken over. */
+  #neighborFaults(kind: "pool" | "expiry"): Fault[] {
+    const random = this.#random;
+    const isLong = this.#options.hasLongBlock;
+    const common = () => {
+      const jobs = this.#jobs(random.between(10, 40), () => ({ group: undefined }));
+      return { target: "host", wave: this.#wave(jobs), leadMs: 0 } as const;
+    };
+    const kills: Fault[] = random.chance(0.5) ? [{ ...common(), kind: "kill" }] : [];
+    const longMs = random.between(12_000, 35_000);
+    if (kind === "expiry") {
+      const keysMax = random.between(200_000, 400_000);
+      return [...kills, { ...common(), kind, forMs: isLong ? longMs : 6_000, keysMax }];
+    }
+    const writtenMib = random.between(1, isLong ? 200 : 20);
+    return [...kills, { ...common(), kind, forMs: isLong ? longMs : 2_000, writtenMib }];
   }
 
   /** Returns mostly small jobs, and a cluster of jobs with one larger size. */

@@ -32,19 +32,20 @@ export function reportOf(
   const floors = {
     [`fewer than ${jobsRunMin} jobs ran`]: figures.ran < jobsRunMin,
     "not every fault has struck": faults < plan.faults.length,
-    "the store was never full":
-      plan.round !== "roomy" && !history.wasProbeRefused && signsOfFull === 0,
+    "the store was never full": !plan.hasRoom && !history.wasProbeRefused && signsOfFull === 0,
   };
   const missed = Object.entries(floors).flatMap(([what, isMissed]) => (isMissed ? what : []));
   const failures = failuresOf(violations, history.reports, missed);
   const struck = plan.faults.map((fault) =>
-    fault.kind === "kill" ? `kill ${fault.target}` : `block ${fault.target} ${fault.forMs} ms`,
+    fault.kind === "kill"
+      ? `kill ${fault.target}`
+      : `${fault.kind} ${fault.target} ${fault.forMs} ms`,
   );
   const summary =
     `${(durationMs / 1_000).toFixed(1)} s; slots ${plan.slots.join("+")}; ${struck.join(", ")}; ` +
     `${figures.ran} jobs in ${figures.runs} runs, ${figures.compared} outcomes compared, ` +
     `${figures.refused} adds refused, ${figures.dropped} results dropped, ${figures.cut} errors cut`;
-  return { summary, failures };
+  return { summary: [summary, ...history.notes].join("; "), failures };
 }
 
 /** `missed` lists what the round was meant to reach, but has not. */

@@ -5,6 +5,7 @@ import { checkJobs, findWaiting } from "./check-jobs.js";
 import { Crew } from "./crew.js";
 import { History, isFinal, type JobHistory } from "./history.js";
 import { Journal } from "./journal.js";
+import { EXPIRED_KEYS_MIN, type Neighbor } from "./neighbor.js";
 import type { Participant } from "./participant.js";
 import type { ParticipantProcess, RoundSetup } from "./participant-process.js";
 import { drawPlan, type Fault, type Plan, type PlanOptions, type Wave } from "./plan.js";
@@ -15,6 +16,8 @@ import { type RoundReport, reportOf } from "./round-report.js";
 const waitMsMax = 20_000;
 /** Ends a round that hangs in any other way. */
 const roundMsMax = 240_000;
+/** The calls and jobs under a saturated thread pool must end within this time. */
+const saturatedMsMax = 90_000;
 const inspectEveryMs = 100;
 const inspectedAtOnceMax = 200;
 
@@ -33,7 +36,7 @@ class RoundRun implements AsyncDisposable {
   readonly #journal: Journal;
   readonly #history: History;
   readonly #control = new RoundControl(sleep);
-  readonly #crew: Crew<Participant>;
+  readonly #crew: Crew<Participant & Neighbor>;
   readonly #usedCues = new Set<string>();
   readonly #releasedCues: string[] = [];
   #isDrained = false;
@@ -80,12 +83,13 @@ class RoundRun implements AsyncDisposable {
     for (const fault of faults) {
       const cue = await this.#control.until(() => this.#runningCue());
       await this.#startWorkers(notStarted.splice(0));
-      inFlight.push(this.#control.inBackground(this.#add(fault.wave)));
+      if (fault.kind === "kill" || fault.kind === "block")
+        inFlight.push(this.#control.inBackground(this.#add(fault.wave)));
       await sleep(fault.leadMs);
       const at = await this.#control.until(() => this.#findTarget(fault));
       const striking = this.#control.inBackground(this.#strike(fault, at, cue));
       inFlight.push(striking);
-      if (fault.kind === "kill" || !fault.overlaps) await striking;
+      if (fault.kind !== "block" || !fault.overlaps) await striking;
     }
     await Promise.all(inFlight);
     await this.#drain();
@@ -133,7 +137,9 @@ class RoundRun implements AsyncDisposable {
     this.#faultsInFlight += 1;
     if (fault.kind === "block") {
       await unlessKilled(victim, victim.block(fault.forMs, fault.computes));
-    } else {
+    } else if (fault.kind === "pool") await this.#saturate(fault, at);
+    else if (fault.kind === "expiry") await this.#expire(fault, at);
+    else {
       this.#journal.write({ kind: "killing", victim: victim.pid });
       await victim.kill();
       this.#journal.write({ kind: "killed", victim: victim.pid });
@@ -149,6 +155,43 @@ class RoundRun implements AsyncDisposable {
     this.#faultsInFlight -= 1;
     this.#faultsDone += 1;
     this.#calmSinceMs = machineMs();
+  }
+
+  /** The pool is freed only after the work, so work that needs the pool fails at any speed. */
+  async #saturate(
+    { forMs, writtenMib, wave }: Fault & { kind: "pool" },
+    at: number,
+  ): Promise<void> {
+    const { observer, workers } = this.#crew;
+    const stop = (message: string) =>
+      this.#control.stop("work goes on beside a saturated thread pool", message);
+    const { signal } = this.#control;
+    await observer.call("lock");
+    await workers[at]!.call("saturatePool");
+    const late = `the writes and jobs have not ended in ${saturatedMsMax} ms`;
+    const timer = setTimeout(() => stop(late), saturatedMsMax).unref();
+    const hasEnded = () => wave.jobs.every(({ name }) => this.#read().jobs.get(name)!.seen);
+    await Promise.all([
+      sleep(forMs, undefined, { signal }),
+      observer.call("writeValues", writtenMib).catch(({ message }) => stop(message)),
+      this.#add(wave).then(() => this.#control.until(() => hasEnded() || undefined)),
+    ]);
+    await observer.call("unlock");
+    clearTimeout(timer);
+    await workers[at]!.call("freePool");
+  }
+
+  async #expire({ forMs, keysMax, wave }: Fault & { kind: "expiry" }, at: number): Promise<void> {
+    const { observer } = this.#crew;
+    await observer.call("lock");
+    await observer.call("addBacklog");
+    let cache = await observer.call("fillCache", forMs, keysMax);
+    for (let longerMs = 2 * forMs; cache.keys < EXPIRED_KEYS_MIN; longerMs *= 2)
+      cache = await observer.call("fillCache", longerMs, keysMax);
+    // The host then finds all keys expired at once, as after a downtime.
+    await this.#crew.workers[at]!.block(cache.withinMs, false);
+    await Promise.all([observer.call("callDuringExpiry", cache.keys), this.#add(wave)]);
+    await observer.call("unlock");
   }
 
   /** Reads jobs as they end, before retention removes them, and looks for jobs that are stuck. */
@@ -170,7 +213,7 @@ class RoundRun implements AsyncDisposable {
 
   /** Looks for proof that the store has been full. */
   async #probe(): Promise<void> {
-    if (this.#plan.round === "roomy" || this.#read().wasProbeRefused) return;
+    if (this.#plan.hasRoom || this.#read().wasProbeRefused) return;
     await this.#crew.observer.call("probe");
   }
 
@@ -233,7 +276,7 @@ class RoundRun implements AsyncDisposable {
 }
 
 async function unlessKilled(
-  callee: ParticipantProcess<Participant>,
+  callee: ParticipantProcess<Participant & Neighbor>,
   call: Promise<void>,
 ): Promise<void> {
   try {
