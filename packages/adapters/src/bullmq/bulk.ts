@@ -72,8 +72,10 @@ export async function inSteps<Item, Result>(
 }
 
 export async function drain(store: Batcher, queue: QueueKeys, withDelayed: boolean): Promise<void> {
-  for (const prefix of [queue.index.ready, ...(withDelayed ? [queue.index.delayed] : [])]) {
-    const entries = await readEntries(store, { prefix });
+  // The order is that of Redis. It decides the order of the parents that are released.
+  for (const state of ["wait", ...(withDelayed ? ["delayed"] : []), "prioritized"]) {
+    const entries = await readEntries(store, keysOfState(queue, state));
+    if (state === "wait") entries.reverse();
     await changeEach(store, queue, entries, (job) => !isUpcoming(job) && purge(job));
   }
 }

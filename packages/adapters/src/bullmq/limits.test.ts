@@ -442,6 +442,24 @@ it("lists schedulers that are due together by the bytes of their ids", async () 
   expect((await queue.getJobSchedulers(0, -1, true)).map(({ key }) => key)).toEqual(ids);
 });
 
+it("sorts the jobs at the front of a priority by id", async () => {
+  const { queue } = await started();
+  await queue.add("a", {}, { priority: 2 });
+  for (const jobId of ["a-", "b", "a"])
+    await (await queue.add("a", {}, { jobId })).changePriority({ priority: 2, lifo: true });
+  expect(await queue.getRanges(["prioritized"], 0, -1, true)).toEqual(["a", "a-", "b", "1"]);
+});
+
+it("keeps the order of the parents that a drain releases", async () => {
+  const { client, queue, flows } = await started();
+  const children = [{ name: "a", queueName: "parts" }];
+  for (const jobId of ["a", "b"])
+    await flows.add({ name: "a", queueName: "mails", opts: { jobId }, children });
+  const parts = new Queue("parts", { connection }, bullmqBackend(client) as never);
+  await parts.drain().finally(() => parts.close());
+  expect(await queue.getRanges(["waiting"], 0, -1, true)).toEqual(["a", "b"]);
+});
+
 it("takes numbers as text", async () => {
   const { queue, work, errors } = await started();
   const text = (number: number) => String(number) as never;

@@ -2,17 +2,26 @@
  * The position of a ready job: `PRIORITY` `1` `ORDER` `.SINCE`. A job that goes to the front has `0` and
  * its order reversed instead. The time is in the key so that the age of many jobs can be found without
  * their records. Version 0.3.0 leaves it out, and ignores it.
+ *
+ * As in Redis, jobs at the front of a priority above 0 are sorted by id. Their ages are then estimates.
  */
 import { numberAt, sortable } from "@d-engine/jobs/internal";
 import { sortKey } from "../queue-keys.js";
 
 const digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+const idBytesMax = 64;
 
 export function readyPosition(
-  { priority, isFirst, order }: { priority: number; isFirst: boolean; order: string },
+  {
+    id,
+    priority,
+    isFirst,
+    order,
+  }: { id: string; priority: number; isFirst: boolean; order: string },
   now: number,
 ): string {
-  const inLine = isFirst ? `0${reversed(order)}` : `1${order}`;
+  const byId = isFirst && priority > 0 ? `${Buffer.from(id).toString("hex", 0, idBytesMax)}-` : "";
+  const inLine = isFirst ? `0${byId}${reversed(order)}` : `1${order}`;
   return `${sortKey(priority, "priority")}${inLine}.${sortable(Math.max(0, Math.floor(now)))}`;
 }
 

@@ -106,7 +106,7 @@ export class StoredJob {
 
   /** Puts the job behind the ready jobs of its priority, or before them. */
   makeReady({ priority = this.record.priority, isFirst = false } = {}): void {
-    const place = { priority, isFirst, order: this.draft.newOrder() };
+    const place = { id: this.id, priority, isFirst, order: this.draft.newOrder() };
     this.moveTo("ready", readyPosition(place, dateMsOf(this.draft.attempt.clock)));
     this.draft.hasQueued = true;
     wake(this.draft, this.queue);
