@@ -20,7 +20,7 @@ export function drawSetbackPlan({ seed, round, scale }: SetbackOptions) {
   const isQuick = scale === "quick";
   const storeMib = round === "crashes" ? 512 : random.between(8, isQuick ? 10 : 32);
   const slots = random.between(isQuick ? 250 : 60, 300);
-  const stepBytes = random.between(40_000, 200_000);
+  const stepBytes = random.between(isQuick ? 150_000 : 40_000, 200_000);
   const bystanders = random.between(5, isQuick ? 15 : 60);
   return {
     storeBytesMax: storeMib * 2 ** 20,
