@@ -12,13 +12,15 @@ import { drawSetbackPlan, type SetbackOptions, type SetbackPlan } from "./setbac
 
 /** How long a round waits for the next sign of progress. */
 const quietMsMax = 45_000;
-const roundMsMax = 280_000;
+const roundMsMax = { quick: 280_000, full: 1_200_000 };
+/** A last attempt that crashes beside other suspects is repeated, at most this often. */
+const repeatedAttemptsMax = 5;
 
 /** Plays the round `crashes` or `steps`. All processes are gone when this resolves. */
 export async function runSetbackRound(setup: RoundSetup<SetbackOptions>): Promise<RoundReport> {
   mkdirSync(setup.folder, { recursive: true });
   await using round = new SetbackRound(setup);
-  return await round.run(setup.planOptions.round);
+  return await round.run(setup.planOptions);
 }
 
 class SetbackRound implements AsyncDisposable {
@@ -36,10 +38,10 @@ class SetbackRound implements AsyncDisposable {
     this.#crew = new Crew(setup, this.#plan.isInHost ? 1 : 2, this.#control);
   }
 
-  async run(round: SetbackOptions["round"]): Promise<RoundReport> {
+  async run({ round, scale }: SetbackOptions): Promise<RoundReport> {
     const startMs = machineMs();
-    const late = () => this.#control.stop("the round ends", `it has taken ${roundMsMax} ms`);
-    const timer = setTimeout(late, roundMsMax);
+    const late = () => this.#control.stop("the round ends", `it has taken ${roundMsMax[scale]} ms`);
+    const timer = setTimeout(late, roundMsMax[scale]);
     const cutShort = await this.#control.run(this.#play(round));
     clearTimeout(timer);
     const violations = this.#read().filter((entry) => entry.kind === "violation");
@@ -94,7 +96,7 @@ class SetbackRound implements AsyncDisposable {
       return counts.completed + failed;
     });
     const kills = this.#read().filter(({ kind }) => kind === "fatal").length;
-    if (failed !== 1 || kills > attempts)
+    if (failed !== 1 || kills > attempts + repeatedAttemptsMax)
       this.#broken(rule, `${failed} jobs failed in ${kills} kills`);
   }
 
