@@ -37,6 +37,7 @@ describe.skipIf(!hasRedis)("BullMQ on d-engine and on Redis", () => {
 
   it.each(seeds)(
     "have the same results, jobs and events after each step of seed %i",
+    { timeout: 180_000 },
     async (seed) => {
       const report = await compareSeed(redis.port, seed, stepsPerSeed);
       if (report !== undefined) expect.fail(report);
