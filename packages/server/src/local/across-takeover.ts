@@ -1,19 +1,30 @@
 import { isEngineError } from "@d-engine/core";
+import { nodeClock } from "@d-engine/storage";
+
+/** A process that keeps blocking must still learn that there is no host. */
+const repeatsAfterBlocksMax = 3;
 
 /**
- * Repeats a call that had no effect and timed out while a host was starting or busy, unless the call
- * has a timeout of its own (rule: takeover-wait).
+ * Repeats a call that had no effect and timed out while a host was starting or busy, or while `caller`
+ * was blocked, unless the call has a timeout of its own (rule: takeover-wait).
  */
 export function acrossTakeover<T>(
   call: () => Promise<T>,
   options: { readonly timeoutMs?: unknown } | undefined,
   pausedUntilMs: () => number,
+  caller?: { readonly blocks: number },
+  repeatsLeft = repeatsAfterBlocksMax,
 ): Promise<T> {
   if (options?.timeoutMs !== undefined) return call();
   const beforeMs = pausedUntilMs();
-  return call().catch((error: unknown) => {
-    if (!isUnreachable(error) || pausedUntilMs() <= beforeMs) throw error;
-    return acrossTakeover(call, options, pausedUntilMs);
+  const blocks = caller?.blocks;
+  return call().catch(async (error: unknown) => {
+    if (!isUnreachable(error)) throw error;
+    const wasPaused = pausedUntilMs() > beforeMs;
+    // The timer that notices a block may run after the one that has ended the call.
+    if (!wasPaused) await new Promise<void>(nodeClock.defer);
+    if (!wasPaused && (caller?.blocks === blocks || repeatsLeft === 0)) throw error;
+    return acrossTakeover(call, options, pausedUntilMs, caller, repeatsLeft - (wasPaused ? 0 : 1));
   });
 }
 

@@ -54,7 +54,7 @@ export class HostConnection {
       client,
       clock: nodeClock,
       pausedMs: () => client.standby?.pausedMs ?? 0,
-      acrossTakeover: (open) => acrossTakeover(open, undefined, pausedUntilMs),
+      acrossTakeover: (open) => acrossTakeover(open, undefined, pausedUntilMs, this.slowCalls),
       onLasting: (session) => this.onSession?.(session),
     });
   }
@@ -64,7 +64,7 @@ export class HostConnection {
     options: Options | undefined,
   ): Promise<T> {
     const send = (rest: Options | undefined) =>
-      acrossTakeover(() => call(rest), options, this.#pausedUntilMs);
+      acrossTakeover(() => call(rest), options, this.#pausedUntilMs, this.slowCalls);
     return this.#reads.run(send, 0, options);
   }
 
@@ -82,7 +82,7 @@ export class HostConnection {
       if (exactlyOnce && (!options?.isRepeatable || this.#session.hasDelayedWrites))
         return this.#session.write(command, finish, rest);
       const write = () => this.backend.write(command, finish, rest);
-      return acrossTakeover(write, options, this.#pausedUntilMs);
+      return acrossTakeover(write, options, this.#pausedUntilMs, this.slowCalls);
     };
     return this.#writes.run(send, command.length, options);
   }

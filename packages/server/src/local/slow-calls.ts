@@ -10,9 +10,13 @@ export interface CallGroup {
 const slowMs = 2_000;
 /** Calls that begin within this time share a timer, because one for each would cost too much. */
 const groupMs = 100;
+/** A timer that is this late shows that this process was blocked. */
+const lateMs = 1_000;
 
 /** Notices calls that have been waiting for about two seconds. */
 export class SlowCalls {
+  /** How often calls were slow because this process was blocked. */
+  blocks = 0;
   readonly #clock: Clock;
   #current: CallGroup | undefined;
 
@@ -46,7 +50,9 @@ export class SlowCalls {
 
   #newGroup(sinceMs: number, onSlow: () => void): CallGroup {
     const timer = this.#clock.setTimer(slowMs, () => {
-      if (group.pending > 0) onSlow();
+      if (group.pending === 0) return;
+      if (this.#clock.nowMs() - sinceMs > slowMs + lateMs) this.blocks += 1;
+      onSlow();
     });
     const group = { sinceMs, timer, pending: 0 };
     return group;

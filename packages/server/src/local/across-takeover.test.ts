@@ -1,0 +1,23 @@
+import { type Clock, EngineError } from "@d-engine/core";
+import { expect, it } from "vitest";
+import { acrossTakeover } from "./across-takeover.js";
+import { SlowCalls } from "./slow-calls.js";
+
+it.each([
+  { name: "its caller was blocked", calls: 4 },
+  { name: "only the host was silent", tookMs: 2_000, calls: 1 },
+  { name: "it has a timeout of its own", options: { timeoutMs: 100 }, calls: 1 },
+  { name: "its outcome is unknown", code: "OUTCOME_UNKNOWN" as const, calls: 1 },
+])("makes a call $calls times if $name", async ({ tookMs = 20_000, options, code, calls }) => {
+  let count = 0;
+  const setTimer = (_: number, fire: () => void) => setImmediate(fire);
+  const slowCalls = new SlowCalls({ nowMs: () => count * tookMs, setTimer } as unknown as Clock);
+  const error = new EngineError(code ?? "CLUSTER_UNAVAILABLE", "timed out");
+  const call = async () => {
+    slowCalls.enter(() => undefined);
+    count += 1;
+    throw error;
+  };
+  await expect(acrossTakeover(call, options, () => 0, slowCalls)).rejects.toBe(error);
+  expect(count).toBe(calls);
+});
