@@ -1,6 +1,6 @@
 import type { SmallFile } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
-import type { LocalSystem } from "./local-system.js";
+import { type LocalSystem, openSmall } from "./local-system.js";
 import type { Machine } from "./this-machine.js";
 
 /*
@@ -80,10 +80,10 @@ export function isCopied(record: HolderRecord, machine: Machine, { pinned }: Loc
 }
 
 /** Reopens the file on every read, which makes a network file system bypass its cache. */
-async function readRecord(path: string, { files }: LocalSystem): Promise<HolderRecord | undefined> {
+async function readRecord(path: string, system: LocalSystem): Promise<HolderRecord | undefined> {
   let file: SmallFile;
   try {
-    file = await files.open(path, "r");
+    file = await openSmall(system, path);
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;
     throw error;

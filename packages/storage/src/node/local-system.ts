@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
+import * as fs from "node:fs/promises";
 import type * as net from "node:net";
 import type { Clock } from "@d-engine/core";
 import { type Platform, platformNamed, thisPlatform } from "@d-engine/platform";
-import { files } from "@d-engine/platform/internal";
+import { files, type SmallFile } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
 import { nodeClock } from "./node-clock.js";
 
@@ -13,7 +14,7 @@ import { nodeClock } from "./node-clock.js";
 export interface LocalSystem {
   readonly pid: number;
   readonly files: Pick<
-    typeof files,
+    typeof fs,
     | "chmod"
     | "lstat"
     | "mkdtemp"
@@ -24,7 +25,10 @@ export interface LocalSystem {
     | "rm"
     | "rmdir"
     | "writeFile"
-  >;
+  > & {
+    /** Replaces `open` for reading, because a `FileHandle` uses the thread pool of Node.js. @internal */
+    readonly openSmall?: (path: string, access: "r") => Promise<SmallFile>;
+  };
   readonly net: Pick<typeof net, "connect" | "createServer">;
   readonly clock: Clock;
   /** Returns sixteen random hexadecimal digits. */
@@ -51,25 +55,48 @@ function whenFree<Call extends (...args: never[]) => Promise<unknown>>(call: Cal
   return ((...args) => thisPlatform().whenFree(() => call(...args))) as Call;
 }
 
+/**
+ * Calls `own` if the arguments have the types that the engine passes (rule: own-threads). Other programs
+ * may use any form of `general`.
+ */
+function preferring<Call extends (...args: never[]) => Promise<unknown>>(
+  own: (...args: never[]) => Promise<unknown>,
+  general: Call,
+  ...forms: readonly string[]
+): Call {
+  const call = (...args: never[]): Promise<unknown> => {
+    const form = args.flatMap((arg) => (arg === undefined ? [] : typeof arg)).join();
+    const isOwn = forms.includes(form) && !("signal" in Object(args.at(-1)));
+    return (isOwn ? own : general)(...args);
+  };
+  return whenFree(call as Call);
+}
+
 export const localSystem: LocalSystem = {
   pid: process.pid,
   files: {
-    chmod: whenFree(files.chmod),
-    lstat: whenFree(files.lstat),
-    mkdtemp: files.mkdtemp,
-    open: whenFree(files.open),
-    readdir: whenFree(files.readdir),
-    readFile: whenFree(files.readFile),
-    rename: whenFree(files.rename),
-    rm: whenFree(files.rm),
-    rmdir: whenFree(files.rmdir),
-    writeFile: whenFree(files.writeFile),
+    chmod: preferring(files.chmod, fs.chmod, "string,number"),
+    lstat: preferring(files.lstat, fs.lstat, "string"),
+    mkdtemp: preferring(files.mkdtemp, fs.mkdtemp, "string"),
+    open: whenFree(fs.open),
+    openSmall: whenFree(files.open),
+    readdir: preferring(files.readdir, fs.readdir, "string"),
+    readFile: preferring(files.readFile, fs.readFile, "string,string"),
+    rename: preferring(files.rename, fs.rename, "string,string"),
+    rm: preferring(files.rm, fs.rm, "string,object"),
+    rmdir: preferring(files.rmdir, fs.rmdir, "string"),
+    writeFile: preferring(files.writeFile, fs.writeFile, "string,string", "string,string,object"),
   },
   // Only the overloads for Unix sockets are used.
   net: thisPlatform().net as LocalSystem["net"],
   clock: nodeClock,
   drawName: () => randomBytes(8).toString("hex"),
 };
+
+/** Opens a small file, or a directory, for reading. */
+export function openSmall({ files }: LocalSystem, path: string): Promise<SmallFile> {
+  return (files.openSmall ?? files.open)(path, "r");
+}
 
 export function platformOf(system: LocalSystem): Platform {
   return system.platform === undefined ? thisPlatform() : platformNamed(system.platform);

@@ -147,19 +147,21 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
       lstat: bound(fs.lstat),
       mkdtemp: fs.mkdtemp,
       open: bound(fs.open),
+      openSmall: bound(fs.openSmall!),
       readdir: bound(fs.readdir),
       readFile: bound(fs.readFile),
       rmdir: bound(fs.rmdir),
-      rename: (from, to) => this.use(from, (resolved) => fs.rename(resolved, this.resolve(to))),
+      rename: (from, to) =>
+        this.use(String(from), (resolved) => fs.rename(resolved, this.resolve(String(to)))),
       rm: async (path, options) => {
         // If the directory was lost, the files now at its path are not ours to remove.
-        const isByPath = this.#link.descriptorPath === undefined && this.#contains(path);
+        const isByPath = this.#link.descriptorPath === undefined && this.#contains(String(path));
         if (isByPath && !this.#isClosed && this.#link.check() !== undefined) return;
         await bound(fs.rm)(path, options);
       },
       writeFile: async (path, data, options) => {
         await bound(fs.writeFile)(path, data, options);
-        this.adopt(path);
+        this.adopt(String(path));
       },
     };
   }

@@ -3,7 +3,7 @@ import { basename, dirname } from "node:path";
 import { thisPlatform } from "@d-engine/platform";
 import { files } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, platformOf } from "./local-system.js";
+import { type LocalSystem, openSmall, platformOf } from "./local-system.js";
 
 export function fitsSocket(path: string): boolean {
   return Buffer.byteLength(path) <= thisPlatform().socketPathBytesMax;
@@ -23,7 +23,7 @@ export async function withSocketPath<T>(
   const resolved = system.pinned?.resolve(path) ?? path;
   if (fitsSocket(resolved)) return await use(resolved);
   if (platformOf(system).hasProc) {
-    const directory = await system.files.open(dirname(path), "r");
+    const directory = await openSmall(system, dirname(path));
     return await use(`/proc/self/fd/${directory.fd}/${basename(path)}`).finally(() =>
       directory.close(),
     );
