@@ -447,6 +447,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return found.isComplete ? found.leases : undefined;
   }
 
+  /** False if no key can be overdue on either clock. Every call asks this first. @internal */
+  get mayHaveOverdue(): boolean {
+    return this.#store.leases.mayHaveOverdue || this.#inProgress !== undefined;
+  }
+
   /** Whether a read of `ranges` could see a key whose `expiresAt` is due at `wallMs`. @internal */
   mayShowOverdue(ranges: () => Iterable<KeyRange>, wallMs: number): boolean {
     const query = { wallClock: true, nowMs: wallMs, stopsAt: () => true };

@@ -284,6 +284,14 @@ export class LeaseTable {
     return this.#byWallDeadline.nextMs;
   }
 
+  /** Whether there is a wall-clock deadline, or one that cluster time has passed. @internal */
+  get mayHaveOverdue(): boolean {
+    const { nextMs } = this.#byDeadline;
+    return (
+      this.#byWallDeadline.nextMs !== undefined || (nextMs !== undefined && nextMs < this.nowMs)
+    );
+  }
+
   /** The deadlines in wall-clock time, or those in cluster time. @internal */
   deadlinesOn(wallClock: boolean): Deadlines {
     return wallClock ? this.#byWallDeadline : this.#byDeadline;

@@ -50,7 +50,8 @@ export class ExpiryGate {
   /** Whether calls must be checked at all. Cheap enough for every call. */
   get isActive(): boolean {
     const { store, urgent } = this.#setup;
-    return store.mayHaveWallDeadlines || this.#held.size > 0 || urgent.hasTtlBacklog;
+    if (this.#held.size > 0) return true;
+    return store.mayHaveOverdue && (store.mayHaveWallDeadlines || urgent.hasTtlBacklog);
   }
 
   /** Returns a query for each clock on which a read of `ranges` could now see an overdue key. */
