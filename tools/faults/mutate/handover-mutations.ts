@@ -75,8 +75,8 @@ export const handoverMutations: readonly Mutation[] = [
     name: "starved-successor-costs-calls",
     breaks: "calls wait while a living process is becoming the host",
     file: "packages/server/src/local/across-takeover.ts",
-    find: "pausedUntilMs() <= beforeMs",
-    replace: "beforeMs !== 0",
+    find: "pausedUntilMs() > beforeMs",
+    replace: "beforeMs === 0",
     tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
   {
