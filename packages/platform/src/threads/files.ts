@@ -52,6 +52,8 @@ async function openSmall(path: string, _access: "r"): Promise<SmallFile> {
 async function remove(path: string, options: fs.RmOptions = {}): Promise<void> {
   if (options.recursive) return await diskCall("rm", [path, options]);
   try {
+    // On a read-only disk, `unlink` fails with EROFS even if there is no such file.
+    await files.lstat(path);
     await files.unlink(path);
   } catch (error) {
     if (!options.force || errnoOf(error) !== "ENOENT") throw error;
