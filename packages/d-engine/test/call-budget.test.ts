@@ -17,7 +17,8 @@ const budgets = [
   { operation: "job", guest: 520, host: 2_500 },
 ] as const;
 
-const rounds = 3;
+/** About one round of jobs in four makes 20 calls more per job. */
+const rounds = 7;
 const operationsPerRound = 40;
 
 /** Numbers of calls by script ID. */

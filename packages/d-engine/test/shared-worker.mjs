@@ -45,7 +45,7 @@ let brake;
 /** Blocks each iteration of the event loop for a while, as loading a large store would. */
 function slowDown(isOn) {
   clearInterval(brake);
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250);
   if (isOn) brake = setInterval(block, 1).unref();
 }
 
