@@ -3,7 +3,7 @@ import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
 import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
 import { TestDate } from "@d-engine/coordination/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
-import { whileStarting } from "@d-engine/platform/internal";
+import { forbidBlocking, whileStarting } from "@d-engine/platform/internal";
 import {
   type AdminServer,
   type DriverMetrics,
@@ -216,6 +216,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     const started = await (dataDir === undefined
       ? startMemoryNode(settings, surroundings)
       : startKvNode(dataDir, settings, surroundings));
+    if (dataDir !== undefined && (listen ?? given.adminListen) !== undefined)
+      void started.node.driver.closed.then(forbidBlocking());
     let adminServer: AdminServer | undefined;
     try {
       const { snapshotBytesPerSecond, requestTimeoutMs } = settings.driver;

@@ -2,7 +2,12 @@
 
 export type { Priority } from "./threads/call-thread.js";
 export { decompress, scrypt } from "./threads/compute.js";
-export { fileThreads, keepFileThread, whileStarting } from "./threads/file-calls.js";
+export {
+  fileThreads,
+  forbidBlocking,
+  keepFileThread,
+  whileStarting,
+} from "./threads/file-calls.js";
 export { descriptors, files, type SmallFile } from "./threads/files.js";
 export { TASK_INTERVAL_MS } from "./threads/thread-program.js";
 export { CERTIFICATE_FILE, KEY_FILE, pemText } from "./user-files/pem-formats.js";

@@ -23,6 +23,7 @@ const windowMs = 1_000;
 const keepAfterMs = 500;
 
 let starts = 0;
+let servers = 0;
 let sliceFromMs: number | undefined;
 let recent = { fromMs: 0, blockedMs: 0 };
 
@@ -41,12 +42,27 @@ export async function whileStarting<T>(start: () => Promise<T>): Promise<T> {
 
 /** Soon starts a thread for file calls, and keeps it until the returned function is called. */
 export function keepFileThread(onFailure: (error: Error) => void): () => void {
-  let release = (): void => realTime.clearTimeout(timer);
+  let release = (): void => {
+    realTime.clearTimeout(timer);
+    fileThreads.endIfUnused();
+  };
   const timer = realTime.setTimeout(() => {
     if (isNode) release = fileThreads.hold(onFailure);
   }, keepAfterMs);
   timer.unref();
   return () => release();
+}
+
+/**
+ * Until the returned function is called, calls outside a start wait for a thread instead of blocking. A
+ * server must answer health checks and peers even if its disk stalls in its first moments.
+ */
+export function forbidBlocking(): () => void {
+  servers += 1;
+  if (isNode) fileThreads.warm();
+  return () => {
+    servers -= 1;
+  };
 }
 
 /** Calls the function `name` of `node:fs`, which may have to wait for the disk. */
@@ -56,7 +72,7 @@ export function diskCall<T = void>(
   priority: Priority = "normal",
 ): Promise<T> {
   const isHurried = starts > 0 && priority !== "background";
-  if (fileThreads.isCold) {
+  if (fileThreads.isCold && (isHurried || servers === 0)) {
     const block = (): T => callBlocking(name, args);
     return isHurried ? quickCall(block) : nextIteration().then(block);
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { ManualClock } from "../../../storage/src/testing/manual-clock.js";
 import type { Call, CallThread, Priority, ThreadListener } from "./call-thread.js";
-import { callAsync, SWEEP_INTERVAL_MS, ThreadPool } from "./thread-pool.js";
+import { callAsync, GRACE_MS, SWEEP_INTERVAL_MS, ThreadPool } from "./thread-pool.js";
 
 /** A thread that starts and finishes its calls when the test says so. */
 class ManualThread {
@@ -105,6 +105,7 @@ describe("ThreadPool", () => {
     await clock.advance(3 * SWEEP_INTERVAL_MS);
     expect(closed()).toEqual([false, true]);
     release();
+    await clock.advance(GRACE_MS);
     expect(closed()).toEqual([true, true]);
   });
 

@@ -18,6 +18,7 @@ export const isNode = process.versions.bun === undefined && process.versions.den
 
 /** A thread ends when it has been unused for a whole interval. A failed start is retried as often. */
 export const SWEEP_INTERVAL_MS = 10_000;
+export const GRACE_MS = 1_000;
 /** How often waiting calls are checked once the pool cannot grow. */
 const recheckMs = 1_000;
 
@@ -90,8 +91,13 @@ export class ThreadPool {
     this.warm();
     this.#reportFailure();
     return () => {
-      if (this.#holders.delete(holder) && this.#holders.size === 0) this.#shrink(() => true);
+      if (this.#holders.delete(holder)) this.endIfUnused();
     };
+  }
+
+  /** Ends the threads soon, unless they are held or used again, as by the next test of a suite. */
+  endIfUnused(): void {
+    if (this.#holders.size === 0) this.#restartSweep(GRACE_MS);
   }
 
   /** Runs a task until the returned function is called. The caller must `hold` a thread. */
@@ -200,25 +206,29 @@ export class ThreadPool {
     return Math.min(1, this.#holders.size);
   }
 
-  #shrink(mayEnd: (thread: CallThread) => boolean): void {
+  #shrink(): void {
     while (this.#threads.length > this.#threadsMin && this.#queue.length === 0) {
       const thread = this.#threads.at(-1)!;
-      if (thread.call !== undefined || !mayEnd(thread)) break;
+      if (thread.call !== undefined || this.#used.has(thread)) break;
       this.#threads.pop();
       thread.close();
     }
+    this.#restartSweep(SWEEP_INTERVAL_MS);
+  }
+
+  #restartSweep(delayMs: number): void {
     this.#used.clear();
     this.#sweepTimer?.cancel();
     this.#sweepTimer = undefined;
-    this.#scheduleSweep();
+    this.#scheduleSweep(delayMs);
   }
 
-  #scheduleSweep(): void {
+  #scheduleSweep(delayMs = SWEEP_INTERVAL_MS): void {
     if (this.#threads.length === this.#threadsMin && this.#failure === undefined) return;
-    this.#sweepTimer ??= this.#setup.setTimer(SWEEP_INTERVAL_MS, () => {
+    this.#sweepTimer ??= this.#setup.setTimer(delayMs, () => {
       this.#failure = undefined;
       if (this.#holders.size > 0) this.warm();
-      this.#shrink((thread) => !this.#used.has(thread));
+      this.#shrink();
     });
   }
 }
