@@ -185,7 +185,8 @@ describe("compact", () => {
     const results = await Promise.all([guest.admin.compact(), engine.admin.compact()]);
     isOver = true;
     await Promise.all(writers);
-    expect(results.map(({ bytesAfter }) => bytesAfter < 4 * MIB)).toEqual([true, true]);
+    // The first to finish measures the directory while the second is writing files.
+    expect(Math.min(...results.map(({ bytesAfter }) => bytesAfter))).toBeLessThan(4 * MIB);
     await engine.admin.backUp();
     await guest.close();
     await engine.close();

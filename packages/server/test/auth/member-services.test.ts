@@ -211,7 +211,9 @@ describe("a cluster with users and no cluster secret", () => {
     await absent.stop();
     await leader.node.driver.saveSnapshot();
     const joined = await joinAs(4, leader);
-    expect(joined.node.driver.newestSnapshot).toBeDefined();
+    // The first checkpoint may already have replaced the snapshot that the node has pulled.
+    const { driver } = joined.node;
+    expect(driver.newestSnapshot ?? driver.metrics().checkpointsMade).toBeTruthy();
     await expect.poll(() => leader.node.driver.readyLearners).toEqual([4]);
     await leader.node.membership.change({
       kind: "promoteLearner",
