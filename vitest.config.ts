@@ -32,7 +32,7 @@ const oneByOne = {
   /** Nodes and clients that use real sockets, processes or timeouts, and the slow repair tests. */
   nodes: [
     "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
-    "packages/server/src/repair/data-repair.test.ts",
+    "packages/server/src/repair/{data-repair,page-repair,start-agreement}.test.ts",
     "packages/etcd/test/*like-etcd.test.ts",
     "tools/build/npm-start.test.ts",
   ],
@@ -72,6 +72,8 @@ const oneByOne = {
     "tools/faults/chaos/scenarios/backups.test.ts",
     "tools/faults/crash-test/crash-test.test.ts",
     "tools/faults/model/model.test.ts",
+    "tools/faults/fuzz/fuzz.test.ts",
+    "packages/etcd/src/snapshot/etcd-file.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],

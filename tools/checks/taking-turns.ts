@@ -36,6 +36,12 @@ export const TURNS = [
     "tools/faults/chaos/scenarios/minority-leader.test.ts",
     "tools/faults/chaos/scenarios/topologies.test.ts",
   ],
+  [
+    "packages/server/src/repair/page-repair.test.ts",
+    "packages/server/src/repair/start-agreement.test.ts",
+  ],
+  ["tools/faults/fuzz/fuzz.test.ts", "packages/etcd/src/snapshot/etcd-file.test.ts"],
+  ["packages/d-engine/test/tls.test.ts", "packages/d-engine/test/s3-backups.test.ts"],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
