@@ -35,6 +35,21 @@ describe("file calls on a thread", () => {
     },
   );
 
+  it("let the event loop run although each response is ready at once", async () => {
+    await ready();
+    await files.statfs(folder);
+    let [calls, hasRun] = [0, false];
+    setImmediate(() => {
+      hasRun = true;
+    });
+    for (; calls < 20 && !hasRun; calls++) {
+      const result = files.statfs(folder);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 40);
+      await result;
+    }
+    expect(calls).toBeLessThanOrEqual(3);
+  });
+
   it("need fewer iterations of the event loop than calls during a start", async () => {
     await ready();
     let iterations = 0;

@@ -76,7 +76,12 @@ export function diskCall<T = void>(
     const block = (): T => callBlocking(name, args);
     return isHurried ? quickCall(block) : nextIteration().then(block);
   }
-  return new Promise((resolve, reject) => {
+  return new Promise((settle, reject) => {
+    // A port delivers up to 1,000 responses in a row if each arrives while the last is handled.
+    const resolve = (result: T): void => {
+      if (sliceLeftMs() > 0) settle(result);
+      else realTime.setImmediate(() => settle(result));
+    };
     const call: Call = { module: "fs", name, args, priority, resolve, reject };
     fileThreads.run(call);
     const waitMs = isHurried ? sliceLeftMs() : 0;
