@@ -100,7 +100,13 @@ function* checkRuns(job: JobHistory, history: History): Generator<Finding> {
     // A process can be killed between a claim and the handler, so any kill excuses one claim.
     const kills = history.killsBetween(before?.startMs ?? addingMs!, run.startMs);
     const skipped = run.claim - (before?.claim ?? 0) - 1;
-    if (skipped < 0 || skipped > kills) {
+    // In `queue()`, a crash in the last attempt may be excused (rule: crash-suspects).
+    const mayRepeat =
+      history.plan.api === "queue" &&
+      before?.attempt === planned.attempts &&
+      planned.attempts > 1 &&
+      history.wasKilled(before.pid, run.startMs);
+    if (skipped < (mayRepeat ? -1 : 0) || skipped > kills) {
       yield ["attempts", `went from claim ${before?.claim ?? 0} to ${run.claim} in ${kills} kills`];
     }
     if (run.attempt > planned.attempts) {
