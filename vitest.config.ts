@@ -31,7 +31,7 @@ const oneByOne = {
   ],
   /** Nodes and clients that use real sockets, processes or timeouts, and the slow repair tests. */
   nodes: [
-    "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
+    "packages/{rpc,client,backup,server,d-engine}/test/**/*.test.ts",
     "packages/server/src/repair/{data-repair,page-repair,start-agreement}.test.ts",
     "packages/etcd/test/*like-etcd.test.ts",
     "tools/build/npm-start.test.ts",

@@ -3,6 +3,7 @@
  * @module d-engine
  */
 
+export type { BackupCredentials, BackupCredentialsProvider } from "@d-engine/backup";
 export type {
   AuthAdmin,
   AuthDescription,
@@ -78,7 +79,6 @@ export type {
   ThreadClient,
 } from "@d-engine/server";
 export { ENGINE_DEFAULTS, inspectSnapshot, restoreDirectory, verifyBackup } from "@d-engine/server";
-export type { BackupCredentials, BackupCredentialsProvider } from "@d-engine/server/internal";
 export {
   FileStorage,
   type FileStorageOptions,

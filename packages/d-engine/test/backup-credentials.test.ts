@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { loopbackService, refuse } from "../../server/test/backups/loopback-service.js";
+import { loopbackService, refuse } from "../../backup/test/loopback-service.js";
 import {
   EmbeddedEngine,
   type Engine,

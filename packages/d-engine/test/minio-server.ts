@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { freePort } from "@d-engine/harness";
 import { nodeClock } from "@d-engine/server";
 import { Minio, variablesFor } from "../../../tools/faults/chaos/backups/minio.js";
-import { S3Client } from "../../server/src/backups/s3/s3-client.js";
+import { S3Client } from "../../backup/src/targets/s3/s3-client.js";
 
 export { hasMinio } from "../../../tools/faults/chaos/backups/minio.js";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { elements, textOf } from "../../server/src/backups/s3/xml.js";
+import { elements, textOf } from "../../backup/src/targets/s3/xml.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { command, keptLines, restoredKeys } from "./backup-tools.js";
 import { hasMinio, MinioServer } from "./minio-server.js";

@@ -1,3 +1,20 @@
+export type {
+  BackupFile,
+  BackupTransform,
+  InspectSnapshotOptions,
+  NamespaceSummary,
+  RestoreBackupOptions,
+  SnapshotPieces,
+  SnapshotSummary,
+  StoreSummary,
+} from "@d-engine/backup";
+export {
+  backupPieces,
+  inspectSnapshot,
+  loadBackup,
+  restoreBackup,
+  verifyBackup,
+} from "@d-engine/backup";
 export type { LogFields, Logger, SettingRule } from "@d-engine/core";
 export { demandOf, problemOf, silentLogger } from "@d-engine/core";
 export type {
@@ -34,6 +51,10 @@ export { Callers } from "./auth/callers.js";
 export { embeddedAuth } from "./auth/embedded-auth.js";
 export type { Authentication, GivenToken } from "./auth/log-in.js";
 export { logIn, TOKEN_LIFETIME_MS } from "./auth/log-in.js";
+export type { ImportDirectoryOptions } from "./backups/import-directory.js";
+export { importDirectory } from "./backups/import-directory.js";
+export type { RestoreDirectoryOptions, RestoredDirectory } from "./backups/restore-directory.js";
+export { restoreDirectory } from "./backups/restore-directory.js";
 export {
   addressInPattern,
   INITIAL_MEMBERS_MAX,
@@ -83,23 +104,6 @@ export { isZone, ZONE_DEMAND } from "./settings/place-settings.js";
 export { settingConflicts } from "./settings/setting-conflicts.js";
 export type { SettingName } from "./settings/setting-rules.js";
 export { ENGINE_RULES } from "./settings/setting-rules.js";
-export type { BackupFile } from "./snapshots/backup-file.js";
-export { backupPieces, verifyBackup } from "./snapshots/backup-file.js";
-export type { ImportDirectoryOptions } from "./snapshots/import-directory.js";
-export { importDirectory } from "./snapshots/import-directory.js";
-export type {
-  InspectSnapshotOptions,
-  NamespaceSummary,
-  SnapshotSummary,
-  StoreSummary,
-} from "./snapshots/inspect-snapshot.js";
-export { inspectSnapshot } from "./snapshots/inspect-snapshot.js";
-export { loadBackup } from "./snapshots/load-backup.js";
-export type { SnapshotPieces } from "./snapshots/read-snapshot.js";
-export type { BackupTransform, RestoreBackupOptions } from "./snapshots/restore-backup.js";
-export { restoreBackup } from "./snapshots/restore-backup.js";
-export type { RestoreDirectoryOptions, RestoredDirectory } from "./snapshots/restore-directory.js";
-export { restoreDirectory } from "./snapshots/restore-directory.js";
 export type { StartedKvNode } from "./start-kv-node.js";
 export { startKvNode } from "./start-kv-node.js";
 export type { StartedNode, StartHooks, StartNodeSetup } from "./start-node.js";

@@ -36,29 +36,10 @@ export {
 } from "@d-engine/storage/internal";
 export { isUsableBcrypt } from "./auth/bcrypt.js";
 export { Callers } from "./auth/callers.js";
-export { storeChanges } from "./backups/ancestry.js";
-export { BackupKey } from "./backups/backup-key.js";
-export { type BackupLocation, parseLocation } from "./backups/backup-location.js";
-export { parseName, type StoredBackup } from "./backups/backup-name.js";
-export { backupSource } from "./backups/backup-source.js";
-export type { BackupTarget } from "./backups/backup-target.js";
-export { NoBackupError, pointText, type RestoreLimit } from "./backups/choose-backup.js";
-export { startsEncrypted } from "./backups/encryption.js";
-export { laterWrites } from "./backups/later-writes.js";
-export { type LatestOptions, planRestore } from "./backups/load-latest.js";
-export { type TargetOpener, targetOpener } from "./backups/open-target.js";
-export { type RestorableSpan, restorableSpans } from "./backups/restorable-spans.js";
+export { restoreSource } from "./backups/restore-directory.js";
+export { restoreForeignState } from "./backups/restore-foreign-state.js";
 export { restoreLatestInto } from "./backups/restore-latest.js";
-export {
-  askSource,
-  type BackupCredentials,
-  type BackupCredentialsProvider,
-  CredentialsError,
-  checkedCredentials,
-  functionSource,
-} from "./backups/s3/backup-credentials.js";
 export { backupLogger } from "./backups/start-backups.js";
-export { readCatalog } from "./backups/stored-store.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
 export { optionsOf } from "./control/control-calls.js";
@@ -109,12 +90,6 @@ export { NodeSecurity, type TlsUse } from "./security/node-security.js";
 export { PeerSecret } from "./security/peer-secret.js";
 export type { ListenerTls } from "./security/server-tls.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
-export { BACKUP_SEAL_BYTES, type BackupSource, verifySource } from "./snapshots/backup-file.js";
-export { withScratchPages } from "./snapshots/load-backup.js";
-export { loadForExport } from "./snapshots/load-for-export.js";
-export { temporaryDirectoryName, withTemporaryFile, writeNewFile } from "./snapshots/new-file.js";
-export { restoreSource } from "./snapshots/restore-directory.js";
-export { restoreForeignState } from "./snapshots/restore-foreign-state.js";
 export { startMemoryNode } from "./start-kv-node.js";
 export type { StartSurroundings } from "./start-node.js";
 export { callCapacity } from "./wire/call-memory.js";

@@ -1,5 +1,5 @@
+import { BACKUP_DEFAULTS } from "@d-engine/backup";
 import { describe, expect, it } from "vitest";
-import { BACKUP_DEFAULTS } from "./backups/backup-settings.js";
 import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 

@@ -1,3 +1,13 @@
+import {
+  BACKUP_DEFAULTS,
+  BACKUP_RULES,
+  type BackupCredentialsOption,
+  type BackupSettings,
+  backupConflicts,
+  CredentialsError,
+  checkedCredentials,
+  type ResolvedBackupSettings,
+} from "@d-engine/backup";
 import { nearest } from "@d-engine/client/internal";
 import {
   EngineError,
@@ -20,15 +30,6 @@ import {
 } from "@d-engine/node";
 import { parseEndpoints } from "@d-engine/rpc";
 import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
-import {
-  BACKUP_DEFAULTS,
-  BACKUP_RULES,
-  type BackupCredentialsOption,
-  type BackupSettings,
-  backupConflicts,
-  type ResolvedBackupSettings,
-} from "./backups/backup-settings.js";
-import { CredentialsError, checkedCredentials } from "./backups/s3/backup-credentials.js";
 import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";
 import { ownNodeId } from "./bootstrap/own-member.js";

@@ -1,3 +1,5 @@
+import type { BackupScheduler } from "@d-engine/backup";
+import { raiseCommand } from "@d-engine/backup";
 import {
   EngineError,
   type Logger,
@@ -11,7 +13,6 @@ import { FullDiskHandover } from "@d-engine/node/internal";
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
-import type { BackupScheduler } from "./backups/backup-scheduler.js";
 import { BackupTap } from "./backups/backup-tap.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
 import { backupLogger, checkBackupsApart, startBackups } from "./backups/start-backups.js";
@@ -28,7 +29,6 @@ import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 import { diskQuota, memoryQuota, pageSizes, spaceForWrites } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
-import { raiseCommand } from "./snapshots/restored-revision.js";
 import { StoreSpace } from "./space/store-space.js";
 import {
   givenAddresses,

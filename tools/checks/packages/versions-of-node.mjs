@@ -11,7 +11,13 @@ import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 /** The packages that touch files, sockets, streams, timers or processes. */
-const broad = ["packages/storage", "packages/client", "packages/server", "packages/d-engine"];
+const broad = [
+  "packages/storage",
+  "packages/client",
+  "packages/backup",
+  "packages/server",
+  "packages/d-engine",
+];
 
 const given = process.argv.slice(2);
 const end = given.includes("--") ? given.indexOf("--") : given.length;

@@ -33,7 +33,20 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   node: ["core", "codec", "kv", "proto", "rpc", "client"],
   // The etcd API on top of a node. It opens no sockets.
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],
-  server: ["core", "codec", "kv", "platform", "storage", "proto", "rpc", "client", "node"],
+  // Backups reach a running node only through `BackedUpNode`.
+  backup: ["core", "codec", "kv", "platform", "storage", "client", "node"],
+  server: [
+    "core",
+    "codec",
+    "kv",
+    "platform",
+    "storage",
+    "proto",
+    "rpc",
+    "client",
+    "node",
+    "backup",
+  ],
   // The console knows the recipes' key layout, which the server must not.
   console: ["core", "codec", "kv", "rpc", "client", "coordination", "jobs", "adapters", "server"],
   // Core's ids, errors and interfaces are public API. This package re-exports everything that users
@@ -43,6 +56,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "platform",
     "rpc",
     "etcd",
+    "backup",
     "server",
     "console",
     "client",

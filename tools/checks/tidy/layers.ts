@@ -8,6 +8,7 @@ import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
 export const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   rpc: [[""], ["http2"], ["client", "server"]],
   client: [["api"], ["protocol"], ["connections"], ["routing"], ["remote"], ["legacy"]],
+  backup: [["format"], ["targets"], ["catalog"], ["upload", "restore"]],
   node: [
     ["driver"],
     ["watch"],

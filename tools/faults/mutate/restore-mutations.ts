@@ -15,10 +15,10 @@ export const restoreMutations: readonly Mutation[] = [
   {
     name: "restored-revision-ignores-other-stores",
     breaks: "a restored store continues above every known revision",
-    file: "packages/server/src/snapshots/restored-revision.ts",
+    file: "packages/backup/src/restore/restored-revision.ts",
     find: "const floor = Math.max(revision, origin?.highestRevision ?? 0);",
     replace: "const floor = Math.max(revision, origin ? 0 : 1);",
-    tests: ["packages/server/src/snapshots/restored-revision.test.ts"],
+    tests: ["packages/backup/src/restore/restored-revision.test.ts"],
   },
   {
     name: "every-leader-raises-revision",

@@ -1,4 +1,3 @@
-import { nodeClock } from "@d-engine/server";
 import {
   type BackupTarget,
   pointText,
@@ -7,7 +6,8 @@ import {
   restorableSpans,
   type StoredBackup,
   storeChanges,
-} from "@d-engine/server/internal";
+} from "@d-engine/backup";
+import { nodeClock } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type StoredBackupOptions, settingsOf } from "./stored-backups.js";

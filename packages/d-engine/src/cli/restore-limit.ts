@@ -1,4 +1,4 @@
-import type { RestoreLimit } from "@d-engine/server/internal";
+import type { RestoreLimit } from "@d-engine/backup";
 import { InvalidArgumentError } from "commander";
 
 const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d:?\d\d)?$/i;

@@ -1,5 +1,6 @@
+import { writeNewFile } from "@d-engine/backup";
 import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
-import { type AffectedKeys, writeNewFile } from "@d-engine/server/internal";
+import type { AffectedKeys } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { jsonBytes } from "./printable.js";

@@ -1,3 +1,15 @@
+import {
+  BACKUP_SEAL_BYTES,
+  type BackupSource,
+  backupSource,
+  type LatestOptions,
+  NoBackupError,
+  planRestore,
+  pointText,
+  type RestoreLimit,
+  verifySource,
+  writeNewFile,
+} from "@d-engine/backup";
 import { EngineError } from "@d-engine/core";
 import {
   backupPieces,
@@ -10,20 +22,7 @@ import {
   type SnapshotSummary,
   verifyBackup,
 } from "@d-engine/server";
-import {
-  BACKUP_SEAL_BYTES,
-  type BackupSource,
-  backupSource,
-  type LatestOptions,
-  NoBackupError,
-  planRestore,
-  pointText,
-  type RestoreLimit,
-  restoreLatestInto,
-  restoreSource,
-  verifySource,
-  writeNewFile,
-} from "@d-engine/server/internal";
+import { restoreLatestInto, restoreSource } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { isEtcdFile } from "./etcd/is-etcd-file.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";

@@ -1,7 +1,5 @@
 import { open as openFile, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
 import {
   BackupKey,
   type BackupSource,
@@ -12,7 +10,9 @@ import {
   parseName,
   startsEncrypted,
   targetOpener,
-} from "@d-engine/server/internal";
+} from "@d-engine/backup";
+import { EngineError, isEngineError } from "@d-engine/core";
+import { nodeClock } from "@d-engine/server";
 import { resolveCommandConfig } from "../config/load-config.js";
 import { mergedValues } from "../config/resolve-config.js";
 import type { CliIo } from "./cli-io.js";

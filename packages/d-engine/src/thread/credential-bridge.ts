@@ -1,11 +1,11 @@
 import type { MessagePort } from "node:worker_threads";
-import { nodeClock } from "@d-engine/server";
 import {
   askSource,
   type BackupCredentialsProvider,
   CredentialsError,
   functionSource,
-} from "@d-engine/server/internal";
+} from "@d-engine/backup";
+import { nodeClock } from "@d-engine/server";
 import type { CredentialsReply, WorkerMessage } from "./worker-messages.js";
 
 /*

@@ -1,8 +1,9 @@
 import { createRequire } from "node:module";
 import { SHARE_ENV, Worker } from "node:worker_threads";
+import { checkedCredentials } from "@d-engine/backup";
 import { EngineError } from "@d-engine/core";
 import { type Logger, receivedError } from "@d-engine/server";
-import { checkedCredentials, sameHeapLimits } from "@d-engine/server/internal";
+import { sameHeapLimits } from "@d-engine/server/internal";
 import { credentialsReply } from "./credential-bridge.js";
 import { writeLine } from "./line-sender.js";
 import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";

@@ -1,7 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
+import type { BackupCredentials } from "@d-engine/backup";
 import type { EngineErrorCode, NodeIdentity } from "@d-engine/core";
 import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
-import type { BackupCredentials } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 
 /** The `workerData` of an engine's thread. */

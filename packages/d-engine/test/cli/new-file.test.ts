@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { writeNewFile } from "@d-engine/server/internal";
+import { writeNewFile } from "@d-engine/backup";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { smallDisk } from "../../../server/test/small-disk.js";
 
@@ -65,7 +65,7 @@ describe("writeNewFile", () => {
 
   it("removes partial copies left by a killed process, but only copies of the same file", async () => {
     // Import the build output, since the sources would need a loader.
-    const built = new URL("../../../server/dist/snapshots/new-file.js", import.meta.url);
+    const built = new URL("../../../backup/dist/targets/new-file.js", import.meta.url);
     const script = `
       async function* endless() {
         yield new Uint8Array(1000);

@@ -1,9 +1,8 @@
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { parseLocation, readAccount } from "@d-engine/backup";
 import { describe, expect, it } from "vitest";
 import { resolveSettings } from "../options.js";
-import { parseLocation } from "./backup-location.js";
-import { readAccount } from "./s3/s3-account.js";
 
 describe("the backup settings", () => {
   it.each([

@@ -1,5 +1,7 @@
 import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import type { ResolvedBackupSettings } from "@d-engine/backup";
+import { BackupKey, NoBackupError, parseLocation, pointText, targetOpener } from "@d-engine/backup";
 import { EngineError, type Logger } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import {
@@ -9,11 +11,6 @@ import {
   type OwnedDirectory,
 } from "@d-engine/storage/internal";
 import type { ResolvedSettings } from "../options.js";
-import { BackupKey } from "./backup-key.js";
-import { parseLocation } from "./backup-location.js";
-import type { ResolvedBackupSettings } from "./backup-settings.js";
-import { NoBackupError, pointText } from "./choose-backup.js";
-import { targetOpener } from "./open-target.js";
 import { restoreLatest } from "./restore-latest.js";
 
 /**

@@ -1,14 +1,9 @@
 import { resolve } from "node:path";
+import { type LatestOptions, loadLatest, withScratchPages } from "@d-engine/backup";
 import type { NodeIdentity } from "@d-engine/core";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
 import { SCRATCH_NAME } from "@d-engine/storage/internal";
-import { withScratchPages } from "../snapshots/load-backup.js";
-import {
-  identityOf,
-  makeRestored,
-  type RestoreDirectoryOptions,
-} from "../snapshots/restore-directory.js";
-import { type LatestOptions, loadLatest } from "./load-latest.js";
+import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.js";
 
 export interface RestoredLatest {
   readonly identity: NodeIdentity;

@@ -1,5 +1,13 @@
 import { createHash } from "node:crypto";
 import { isAbsolute, relative, resolve, sep } from "node:path";
+import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup";
+import {
+  BackupScheduler,
+  backUpAtExit,
+  parseLocation,
+  readSnapshotHead,
+  targetOpener,
+} from "@d-engine/backup";
 import { sealedBackup } from "@d-engine/client/internal";
 import {
   EngineError,
@@ -10,15 +18,8 @@ import {
 } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
-import { readSnapshotHead } from "../snapshots/snapshot-head.js";
 import type { StartedKvNode } from "../start-kv-node.js";
-import { backUpAtExit } from "./back-up-at-exit.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import { parseLocation } from "./backup-location.js";
-import { BackupScheduler } from "./backup-scheduler.js";
-import type { ResolvedBackupSettings } from "./backup-settings.js";
 import type { BackupTap } from "./backup-tap.js";
-import { targetOpener } from "./open-target.js";
 
 const pieceBytes = 64 * 1024;
 

@@ -1,3 +1,4 @@
+import type { BackupCounters } from "@d-engine/backup";
 import type { BackupReport } from "@d-engine/client";
 import type { RaftStatus } from "@d-engine/core";
 import type { RoomReading } from "@d-engine/kv";
@@ -10,7 +11,6 @@ import type {
 } from "@d-engine/node";
 import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
-import type { BackupCounters } from "../backups/backed-up-node.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
 import type { StartedKvNode } from "../start-kv-node.js";

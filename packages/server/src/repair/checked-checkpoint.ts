@@ -1,10 +1,9 @@
+import { readSnapshot, runSteps } from "@d-engine/backup";
 import { encodeSnapshotMeta, encodeSnapshotRecords, type SnapshotMeta } from "@d-engine/codec";
 import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "@d-engine/core";
 import type { CheckpointReader, PageStore } from "@d-engine/core/internal";
 import { CheckpointLosses, ReplayGuard, StoredRoot, StoreSalvage } from "@d-engine/kv/internal";
 import { flushPages, Spiller } from "@d-engine/node/internal";
-import { runSteps } from "../snapshots/offline-pages.js";
-import { readSnapshot } from "../snapshots/read-snapshot.js";
 import type { AffectedData, AffectedKeys } from "./repair-report.js";
 
 interface RootContent {

@@ -1,3 +1,4 @@
+import { readSnapshot } from "@d-engine/backup";
 import {
   isEngineError,
   type LogIndex,
@@ -8,7 +9,6 @@ import {
 import { KV_NAMESPACE, KvSnapshotReader } from "@d-engine/kv";
 import { isOpaque, isSystemCommand } from "@d-engine/node";
 import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
-import { readSnapshot } from "../snapshots/read-snapshot.js";
 
 /**
  * Whether the directory belongs to a custom state machine, whose data the key-value store would

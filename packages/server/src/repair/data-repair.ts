@@ -1,12 +1,10 @@
+import { inspectSnapshot, restoreBackup, snapshotPieces } from "@d-engine/backup";
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
+import { makeRestored, newOrigin } from "../backups/restore-directory.js";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
 import { forgetPendingJoin } from "../join/pending-join.js";
-import { inspectSnapshot } from "../snapshots/inspect-snapshot.js";
-import { restoreBackup } from "../snapshots/restore-backup.js";
-import { makeRestored, newOrigin } from "../snapshots/restore-directory.js";
-import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
 import type { LoadedState } from "./load-state.js";

@@ -1,3 +1,4 @@
+import type { OfflineState } from "@d-engine/backup";
 import {
   type Entry,
   LOG_ORIGIN,
@@ -19,7 +20,6 @@ import {
   type ReadOnlyLog,
 } from "@d-engine/storage";
 import { SCRATCH_FILES_FROM } from "@d-engine/storage/internal";
-import type { OfflineState } from "../snapshots/snapshot-pieces.js";
 import { ignoringMachine } from "./custom-state.js";
 
 /** The state that a node would have after applying the log up to a given entry. */

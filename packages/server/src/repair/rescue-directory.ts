@@ -1,8 +1,8 @@
+import { snapshotPieces } from "@d-engine/backup";
 import { EngineError, type LogId, type NodeIdentity } from "@d-engine/core";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
+import { makeRestored, newOrigin } from "../backups/restore-directory.js";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { makeRestored, newOrigin } from "../snapshots/restore-directory.js";
-import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
 

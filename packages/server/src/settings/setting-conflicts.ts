@@ -1,7 +1,7 @@
+import { type BackupSettings, backupConflicts } from "@d-engine/backup";
 import { type RaftOptions, raftConflicts, type SettingConflict } from "@d-engine/core";
 import type { KvLimits } from "@d-engine/kv";
 import type { DriverOptions } from "@d-engine/node";
-import { type BackupSettings, backupConflicts } from "../backups/backup-settings.js";
 import { type SecuritySettings, securityConflicts } from "../security/security-settings.js";
 import { type PortSettings, portConflicts } from "../wire/port-settings.js";
 import { type PlaceSettings, placeConflicts } from "./place-settings.js";

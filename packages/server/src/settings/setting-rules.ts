@@ -1,3 +1,4 @@
+import { BACKUP_RULES } from "@d-engine/backup";
 import {
   choice,
   integer,
@@ -10,7 +11,6 @@ import {
 import { KV_LIMIT_BOUNDS, type KvBounds } from "@d-engine/kv";
 import type { DriverOptions, WatchBounds } from "@d-engine/node";
 import { type FileStorageTuning, STORAGE_BOUNDS } from "@d-engine/storage";
-import { BACKUP_RULES } from "../backups/backup-settings.js";
 import { SECURITY_RULES } from "../security/security-settings.js";
 import { PORT_RULES } from "../wire/port-settings.js";
 import { PLACE_RULES } from "./place-settings.js";

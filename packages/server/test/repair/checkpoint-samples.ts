@@ -5,7 +5,7 @@ import { type LogIndex, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import { StoredRoot } from "@d-engine/kv/internal";
 import { openDirectoryRepair } from "@d-engine/storage";
 import { entryOf, testIdentity } from "@d-engine/storage/testing";
-import { readSnapshot } from "../../src/snapshots/read-snapshot.js";
+import { readSnapshot } from "../../../backup/src/format/read-snapshot.js";
 import { openStorage, withNode } from "./offline-node.js";
 import { SAMPLE_KEYS } from "./sample-directories.js";
 import { append } from "./stored-faults.js";

@@ -1,7 +1,7 @@
+import { withoutSeal } from "../../../backup/src/format/backup-file.js";
+import { loadBackup } from "../../../backup/src/format/load-backup.js";
 import { DataRepair } from "../../src/repair/data-repair.js";
 import type { RepairReport } from "../../src/repair/repair-report.js";
-import { withoutSeal } from "../../src/snapshots/backup-file.js";
-import { loadBackup } from "../../src/snapshots/load-backup.js";
 import { tryStart } from "./offline-node.js";
 
 export async function examine(dataDir: string): Promise<RepairReport> {

@@ -17,16 +17,16 @@ import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";
 import { readSystemRecord } from "@d-engine/node";
 import { nodeFileStorage } from "@d-engine/storage";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { BackupKey } from "../../src/backups/backup-key.js";
-import { encrypted } from "../../src/backups/encryption.js";
-import { thisHost } from "../../src/bootstrap/own-member.js";
-import { verifyBackup } from "../../src/snapshots/backup-file.js";
-import { inspectSnapshot } from "../../src/snapshots/inspect-snapshot.js";
+import { verifyBackup } from "../../../backup/src/format/backup-file.js";
+import { BackupKey } from "../../../backup/src/format/backup-key.js";
+import { encrypted } from "../../../backup/src/format/encryption.js";
+import { inspectSnapshot } from "../../../backup/src/format/inspect-snapshot.js";
 import {
   derivedIdentity,
   identityOf,
   restoreDirectory,
-} from "../../src/snapshots/restore-directory.js";
+} from "../../src/backups/restore-directory.js";
+import { thisHost } from "../../src/bootstrap/own-member.js";
 import { smallDisk } from "../small-disk.js";
 
 const initialCluster = { 1: "a:1", 2: "b:1", 3: "c:1" };

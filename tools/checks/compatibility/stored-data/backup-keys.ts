@@ -5,8 +5,8 @@ import { KvSnapshotReader, visibleLease } from "@d-engine/kv";
 import {
   encryptedSource,
   withoutSeal,
-} from "../../../../packages/server/src/snapshots/backup-file.js";
-import { readSnapshot } from "../../../../packages/server/src/snapshots/read-snapshot.js";
+} from "../../../../packages/backup/src/format/backup-file.js";
+import { readSnapshot } from "../../../../packages/backup/src/format/read-snapshot.js";
 import { recordText } from "./store-content.js";
 
 /** A key that a restore must keep until `endsMs`, a Unix time that may be infinite. */

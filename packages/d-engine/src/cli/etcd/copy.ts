@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { withTemporaryFile } from "@d-engine/backup";
 import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import {
@@ -21,7 +22,6 @@ import {
   parseInitialCluster,
   type RestoredDirectory,
 } from "@d-engine/server";
-import { withTemporaryFile } from "@d-engine/server/internal";
 import type { CliIo } from "../cli-io.js";
 import { shellWord } from "../shell-word.js";
 

@@ -1,11 +1,11 @@
 import { stat } from "node:fs/promises";
-import { etcdSnapshotPieces } from "@d-engine/etcd";
 import {
   loadForExport,
   temporaryDirectoryName,
   withScratchPages,
   writeNewFile,
-} from "@d-engine/server/internal";
+} from "@d-engine/backup";
+import { etcdSnapshotPieces } from "@d-engine/etcd";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withAdmin } from "../remote-options.js";

@@ -1,0 +1,128 @@
+import {
+  compareProgress,
+  type LogPosition,
+  parseName,
+  positionText,
+  type Stored,
+  type StoredBackup,
+  type StoredPiece,
+  stemOf,
+} from "../format/backup-name.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+
+/** A target's objects by cluster id. */
+export type Catalog = ReadonlyMap<string, StoredStore>;
+
+export async function readCatalog(target: Pick<BackupTarget, "list">): Promise<Catalog> {
+  const objects = (await target.list()).flatMap(({ name, bytes }) => parseName(name, bytes) ?? []);
+  const stores = [...grouped(objects, ({ clusterId }) => clusterId)];
+  return new Map(stores.map(([clusterId, own]) => [clusterId, new StoredStore(clusterId, own)]));
+}
+
+/** All that a target holds under one cluster id. */
+export class StoredStore {
+  readonly clusterId: string;
+  /** Oldest first, like `backups` and `pieces`. */
+  readonly objects: readonly Stored[];
+  readonly backups: readonly StoredBackup[];
+  readonly pieces: readonly StoredPiece[];
+  /** The newest backup or piece. */
+  readonly head: StoredBackup | StoredPiece | undefined;
+  readonly origin: Stored<"origin"> | undefined;
+  /** When the store is last known to have run. */
+  readonly activeAtMs: number;
+  readonly #starts: ReadonlyMap<string, Stored<"start">>;
+  readonly #piecesFrom: ReadonlyMap<string, readonly StoredPiece[]>;
+  /** The furthest piece that can be reached from each position. */
+  #furthest: Map<string, StoredPiece> | undefined;
+
+  constructor(clusterId: string, objects: readonly Stored[]) {
+    this.clusterId = clusterId;
+    this.objects = [...objects].sort((a, b) => compareProgress(a, b) || a.atMs - b.atMs);
+    this.backups = this.objects.filter((one) => one.kind === "backup");
+    this.pieces = this.objects.filter((one) => one.kind === "piece");
+    this.head = this.objects.filter((one) => one.kind === "backup" || one.kind === "piece").at(-1);
+    this.origin = this.objects.find((one) => one.kind === "origin");
+    this.activeAtMs = objects
+      .filter(({ kind }) => kind === "alive")
+      .reduce((latest, { atMs }) => Math.max(latest, atMs), this.head?.atMs ?? 0);
+    const starts = this.objects.filter((one) => one.kind === "start");
+    this.#starts = new Map(starts.map((start) => [stemOf(start), start]));
+    this.#piecesFrom = grouped(this.pieces, (piece) => linkOf(piece, piece.from));
+  }
+
+  /** Returns `undefined` for a backup that was taken without continuous backup. */
+  startOf(backup: StoredBackup): Stored<"start"> | undefined {
+    const start = this.#starts.get(stemOf(backup));
+    return start?.isEncrypted === backup.isEncrypted ? start : undefined;
+  }
+
+  /** Returns the fewest pieces that lead from `backup` as far as the target is whole. */
+  piecesAfter(backup: StoredBackup): StoredPiece[] {
+    const [start, last] = [this.startOf(backup), this.lastPieceAfter(backup)];
+    return (start && last && this.piecesBetween(start, last.to)) ?? [];
+  }
+
+  /** Returns the piece at which `piecesAfter` ends. It is cheap enough to ask for every backup. */
+  lastPieceAfter(backup: StoredBackup): StoredPiece | undefined {
+    const start = this.startOf(backup);
+    this.#furthest ??= furthestPieces(this.pieces);
+    return start && this.#furthest.get(linkOf(start, start.position));
+  }
+
+  /** Returns the fewest pieces that lead from `start` to `end`, or `undefined` if none do. */
+  piecesBetween(start: Stored<"start">, end: LogPosition): StoredPiece[] | undefined {
+    if (positionText(end) === positionText(start.position)) return [];
+    const reached = this.#reachedFrom(start);
+    const last = reached.get(linkOf(start, end));
+    return last && pathTo(reached, last);
+  }
+
+  /** Maps each position that can be reached to the last piece of the shortest path to it. */
+  #reachedFrom(start: Stored<"start">): Map<string, StoredPiece> {
+    const reached = new Map<string, StoredPiece>();
+    const links = [linkOf(start, start.position)];
+    for (const link of links) {
+      for (const piece of this.#piecesFrom.get(link) ?? []) {
+        const next = linkOf(piece, piece.to);
+        if (reached.has(next)) continue;
+        reached.set(next, piece);
+        links.push(next);
+      }
+    }
+    return reached;
+  }
+}
+
+function furthestPieces(pieces: readonly StoredPiece[]): Map<string, StoredPiece> {
+  const furthest = new Map<string, StoredPiece>();
+  for (const piece of [...pieces].sort((a, b) => b.from.index - a.from.index)) {
+    const link = linkOf(piece, piece.from);
+    const end = furthest.get(linkOf(piece, piece.to)) ?? piece;
+    if (end.to.index > (furthest.get(link)?.to.index ?? 0)) furthest.set(link, end);
+  }
+  return furthest;
+}
+
+function pathTo(
+  reached: ReadonlyMap<string, StoredPiece>,
+  last: StoredPiece | undefined,
+): StoredPiece[] {
+  const path: StoredPiece[] = [];
+  for (let piece = last; piece; piece = reached.get(linkOf(piece, piece.from))) path.push(piece);
+  return path.reverse();
+}
+
+/** A plain piece never continues an encrypted series, because anyone could have written it. */
+function linkOf({ series, isEncrypted }: Stored<"start" | "piece">, position: LogPosition): string {
+  return `${series} ${isEncrypted} ${positionText(position)}`;
+}
+
+function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.get(key)?.push(item)) groups.set(key, [item]);
+  }
+  return groups;
+}

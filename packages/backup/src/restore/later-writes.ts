@@ -1,0 +1,18 @@
+import { pointText } from "../catalog/choose-backup.js";
+import { readCatalog } from "../catalog/stored-store.js";
+import { compareProgress, type StoredBackup } from "../format/backup-name.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+
+/** Returns a warning if `target` has writes of the same store that `backup` lacks. */
+export async function laterWrites(
+  target: BackupTarget,
+  backup: StoredBackup,
+): Promise<string | undefined> {
+  const head = (await readCatalog(target)).get(backup.clusterId)?.head;
+  if (head === undefined || compareProgress(head, backup) <= 0) return undefined;
+  const location = target.describe("");
+  return (
+    `this backup ends at ${pointText(backup)}, and the writes up to ${pointText(head)} were NOT ` +
+    `restored. To get them, restore ${location} with --cluster ${backup.clusterId}`
+  );
+}

@@ -1,0 +1,74 @@
+import { createHash } from "node:crypto";
+import type { MembershipConfiguration } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
+import {
+  type BackupSource,
+  snapshotOf,
+  unchangedSnapshot,
+  verifySource,
+} from "../format/backup-file.js";
+import type { StoredBackup } from "../format/backup-name.js";
+import { corrupt } from "../format/corrupt.js";
+import { loadStore } from "../format/load-backup.js";
+import { readSnapshotHead } from "../format/snapshot-head.js";
+import { snapshotPieces } from "../format/snapshot-pieces.js";
+import { backupSource } from "../targets/backup-source.js";
+import { type Replayed, type ReplaySetup, replayPieces } from "./replay-pieces.js";
+
+/** A verified state that a data directory can be made from. */
+export interface Restorable extends Replayed {
+  readonly revision: number;
+  readonly authRevision: number;
+  /** The same wherever the same state is loaded. */
+  readonly checksum: string;
+  /** Streams the state as a snapshot. A restore replaces its members. */
+  snapshot(members: MembershipConfiguration): AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Reads a plan's backup and pieces. With pieces, the store is loaded into `scratch`, or else into
+ * memory.
+ *
+ * @throws EngineError `DATA_CORRUPTION` if the backup is damaged or is not what its name says
+ */
+export async function loadRestorable(
+  setup: Omit<ReplaySetup, "machine" | "pages">,
+  scratch: PageStore | undefined,
+): Promise<Restorable> {
+  const { target, key, plan } = setup;
+  const { backup, store } = plan;
+  const source = backupSource(target, backup, key);
+  if (plan.end === backup) {
+    const { checksum } = await verifySource(source);
+    const { revision } = await readSnapshotHead(source.read());
+    checkRevision(source, backup, revision);
+    const { atMs, authRevision } = backup;
+    const replayed = { atMs, pieces: 0, isComplete: false, store };
+    const snapshot = () => unchangedSnapshot(source, checksum);
+    return { ...replayed, revision, authRevision, checksum, snapshot };
+  }
+  const hash = createHash("sha256");
+  const sealed = async function* () {
+    hash.update(yield* snapshotOf(source));
+  };
+  const { machine, meta, pages } = await loadStore(sealed(), scratch);
+  checkRevision(source, backup, machine.revision);
+  const replayed = await replayPieces({ ...setup, machine, pages });
+  const { lastApplied: index, revision } = machine;
+  const lastIncluded = { ...meta.lastIncluded, index };
+  const createdAtMs = index === meta.lastIncluded.index ? meta.createdAtMs : replayed.atMs;
+  const state = { meta: { ...meta, createdAtMs, lastIncluded }, stateMachine: machine };
+  return {
+    ...replayed,
+    revision,
+    authRevision: machine.auth.revision,
+    checksum: hash.update(` ${index}`).digest("hex"),
+    snapshot: (configuration) => snapshotPieces({ ...state, configuration }),
+  };
+}
+
+/** Plain backups, and those of version 0.3.0, do not authenticate their names. */
+function checkRevision(source: BackupSource, backup: StoredBackup, revision: number): void {
+  if (revision >= backup.revision) return;
+  corrupt(source.name, `was renamed: it holds revision ${revision}, not ${backup.revision}`);
+}

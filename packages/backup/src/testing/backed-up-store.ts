@@ -1,0 +1,188 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { sealedBackup } from "@d-engine/client/internal";
+import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
+import {
+  type Entry,
+  LOG_ORIGIN,
+  type LogIndex,
+  type MembershipConfiguration,
+  nodeId,
+  type Term,
+} from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
+import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
+import { nodeClock } from "@d-engine/storage";
+import { BackupKey } from "../format/backup-key.js";
+import { loadStore } from "../format/load-backup.js";
+import { snapshotPieces } from "../format/snapshot-pieces.js";
+import { type LatestOptions, loadLatest } from "../restore/load-latest.js";
+import { restoreBackup } from "../restore/restore-backup.js";
+import { restoredRevision } from "../restore/restored-revision.js";
+import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-settings.js";
+import type { BackedUpNode } from "../upload/backed-up-node.js";
+import { BackupScheduler } from "../upload/backup-scheduler.js";
+import { MemoryTarget } from "./memory-target.js";
+
+const configuration: MembershipConfiguration = {
+  logId: LOG_ORIGIN,
+  members: [{ id: nodeId(1), address: "a:1", status: "active" }],
+  outgoingVoters: undefined,
+};
+const term = 1 as Term;
+let stores = 0;
+
+type Settings = Partial<ResolvedBackupSettings>;
+
+/** A real state machine with a log in memory. It outlives the schedulers that back it up. */
+export class BackedUpStore {
+  readonly target: MemoryTarget;
+  readonly clusterId: string;
+  readonly lines: string[] = [];
+  readonly machine: KvStateMachine;
+  leads = true;
+  author = "aaaaaaaa";
+  scheduler: BackupScheduler;
+  readonly #origin: StoreOrigin | undefined;
+  readonly #log = new Map<number, Entry>();
+  #settings: Settings;
+
+  constructor(
+    settings: Settings = {},
+    { target = new MemoryTarget(), machine = new KvStateMachine(), ...identity }: Surroundings = {},
+  ) {
+    this.target = target;
+    this.machine = machine;
+    this.clusterId = identity.clusterId ?? `c${++stores}`;
+    this.#origin = identity.origin;
+    this.#settings = { backupsKept: 2, backupDaysKept: 0, ...settings };
+    this.scheduler = this.start();
+  }
+
+  /** Replaces the scheduler, as a restart or takeover does. */
+  start(settings: Settings = {}): BackupScheduler {
+    const log = (line: string) => void this.lines.push(line);
+    void this.scheduler?.finish();
+    this.#settings = { ...this.#settings, ...settings };
+    this.scheduler = new BackupScheduler({
+      node: this.#node(),
+      settings: { ...BACKUP_DEFAULTS, ...this.#settings },
+      openTarget: (signal) => this.target.open(signal),
+      clock: { ...nodeClock, ...this.target.clock },
+      logger: { info: log, warn: log, error: log },
+      warnAtStop: log,
+    });
+    this.#append({ kind: "noop" });
+    return this.scheduler;
+  }
+
+  /** Applies a command with a timestamp, as the leader would. */
+  apply(command: Parameters<typeof encodeKvWrite>[1]): void {
+    const slab = new Slab();
+    const stamped = appendStamp(slab, encodeKvWrite(slab, command), this.target.nowMs);
+    this.#append({ kind: "command", command: stamped });
+  }
+
+  put(key = "key", value: string | Buffer = `${this.machine.revision}`, lease = 0): void {
+    this.apply({ kind: "put", key: Buffer.from(key), value: Buffer.from(value), ttlMs: 0, lease });
+  }
+
+  addRole(role: string): void {
+    const none = new Uint8Array(0);
+    const unused = { user: "", right: "read", secret: none, token: "", key: none } as const;
+    this.apply({ kind: "auth", change: "addRole", role, rangeEnd: undefined, ...unused });
+  }
+
+  /** Forgets the log up to the entry `index`. */
+  purge(index: number = this.machine.lastApplied): void {
+    for (const held of this.#log.keys()) if (held <= index) this.#log.delete(held);
+  }
+
+  /** Lets time pass, writes, ticks, and returns the calls that the target got. */
+  async after(ms: number, writes = 0): Promise<string> {
+    this.target.nowMs += ms;
+    for (let count = 0; count < writes; count++) this.put();
+    this.scheduler.tick();
+    await nextTurn();
+    return this.target.calls.splice(0).join(" ");
+  }
+
+  async backUp(isFull = false): Promise<void> {
+    await this.scheduler.backUp(isFull, new AbortController().signal);
+    this.target.calls.length = 0;
+  }
+
+  /** Loads what a restore from the target would, without converting it for a new cluster. */
+  async load(options: Partial<LatestOptions> = {}) {
+    const { target } = this;
+    const warn = (line: string) => void this.lines.push(line);
+    const key = new BackupKey(this.#settings.backupKey ?? "");
+    const loaded = await loadLatest({
+      target: target.open(),
+      key,
+      ...{ warn, ...options },
+      clock: target.clock,
+    });
+    const { machine } = await loadStore(loaded.state.snapshot(configuration));
+    return { ...loaded, machine, revision: machine.revision };
+  }
+
+  /** Restores from the target into a new store with the same settings. */
+  async restored(options: Partial<LatestOptions> = {}): Promise<BackedUpStore> {
+    const { state, origin } = await this.load(options);
+    const raise = (revision: number) =>
+      restoredRevision(revision, origin, this.target.clock.wallMs());
+    const stateMachine = new KvBackupTransform({ raise });
+    const converted = restoreBackup(state.snapshot(configuration), {
+      ...configuration,
+      stateMachine,
+    });
+    const { machine } = await loadStore(converted);
+    return new BackedUpStore(this.#settings, { target: this.target, machine, origin });
+  }
+
+  #append(payload: Entry["payload"]): void {
+    const { machine } = this;
+    const index = (machine.lastApplied + 1) as LogIndex;
+    this.#log.set(index, { index, term, payload });
+    if (payload.kind === "command") machine.apply(index, payload.command);
+    else machine.skip(index);
+    this.scheduler.applied({ index, ...this.#progress() });
+  }
+
+  #progress() {
+    return { revision: this.machine.revision, authRevision: this.machine.auth.revision };
+  }
+
+  #node(): BackedUpNode {
+    const { clusterId, author, machine } = this;
+    return {
+      ...{ clusterId, author, origin: this.#origin },
+      authors: () => [author, "bbbbbbbb"],
+      leads: () => this.leads,
+      isAlone: () => true,
+      catchUp: async () => this.#progress(),
+      withSnapshot: (_, use) => {
+        const { lastApplied: index, revision } = machine;
+        const createdAtMs = this.target.clock.wallMs();
+        const meta = { createdAtMs, authorId: nodeId(1), lastIncluded: { index, term } };
+        const frozen = machine.snapshot();
+        const state = { meta, configuration, stateMachine: { snapshot: () => frozen } };
+        const pieces = sealedBackup(snapshotPieces(state), undefined);
+        return use({ pieces, bytes: machine.bytes, index, revision, createdAtMs });
+      },
+      lastApplied: () => machine.lastApplied,
+      readLog: async (from, to) => {
+        const indexes = Array.from({ length: Math.min(to - from, 7) }, (_, at) => from + at);
+        return this.#log.has(from) ? indexes.map((index) => this.#log.get(index)!) : undefined;
+      },
+      logBytesAfter: () => 0,
+    };
+  }
+}
+
+interface Surroundings {
+  readonly target?: MemoryTarget;
+  readonly machine?: KvStateMachine;
+  readonly clusterId?: string;
+  readonly origin?: StoreOrigin;
+}

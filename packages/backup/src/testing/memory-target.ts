@@ -1,0 +1,71 @@
+import { abortable, EngineError } from "@d-engine/core";
+import { parseName, type Stored } from "../format/backup-name.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+
+/** `lose` stores an object and then fails, like a request whose response is lost. */
+export type TargetFault = "list" | "read" | "write" | "remove" | "damage" | "hang" | "lose";
+
+/** A backup target in memory, with a clock, that records its calls and can fail. */
+export class MemoryTarget {
+  nowMs = Date.UTC(2027, 0, 1);
+  /** The wall clock's error. */
+  skewMs = 0;
+  fault: TargetFault | undefined;
+  /** Called before each read. */
+  onRead: ((name: string) => Promise<void> | undefined) | undefined;
+  readonly files = new Map<string, Buffer>();
+  readonly calls: string[] = [];
+
+  readonly clock = { nowMs: () => this.nowMs, wallMs: () => this.nowMs + this.skewMs };
+
+  /** Returns the objects of one kind, ordered by revision. */
+  objects<Kind extends Stored["kind"]>(kind: Kind): Stored<Kind>[] {
+    const all = [...this.files.keys()].flatMap((name) => parseName(name) ?? []);
+    const found = all.filter((one) => one.kind === kind) as Stored<Kind>[];
+    return found.sort((a, b) => a.revision - b.revision);
+  }
+
+  /** The revisions of the full backups. */
+  get revisions(): number[] {
+    return this.objects("backup").map(({ revision }) => revision);
+  }
+
+  open(signal = new AbortController().signal): BackupTarget {
+    const call = (name: string): void => {
+      signal.throwIfAborted();
+      this.calls.push(name);
+      if (this.fault === name) throw new EngineError("STORAGE_IO_ERROR", `no ${name}`);
+    };
+    const read = async (name: string): Promise<Buffer> => {
+      call("read");
+      await this.onRead?.(name);
+      const bytes = this.files.get(name);
+      if (bytes === undefined) throw new EngineError("INVALID_REQUEST", `no ${name}`);
+      return bytes;
+    };
+    return {
+      describe: (name) => name || "the target",
+      list: async () => {
+        call("list");
+        return [...this.files].map(([name, { length }]) => ({ name, bytes: length }));
+      },
+      write: async (name, pieces) => {
+        call("write");
+        const { fault } = this;
+        if (fault === "hang") await abortable(new Promise(() => undefined), signal);
+        const parts: Buffer[] = [];
+        for await (const piece of pieces) parts.push(Buffer.from(piece));
+        this.files.set(name, Buffer.concat(parts).subarray(0, fault === "damage" ? -1 : undefined));
+        if (fault === "lose") throw new EngineError("STORAGE_IO_ERROR", "no response");
+      },
+      async *read(name) {
+        yield await read(name);
+      },
+      remove: async (name) => {
+        call("remove");
+        this.files.delete(name);
+      },
+      removeUnfinished: async () => undefined,
+    };
+  }
+}

@@ -1,0 +1,50 @@
+import type { Entry } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
+import type { Progress } from "../format/backup-name.js";
+
+/** The node whose store is backed up. */
+export interface BackedUpNode {
+  readonly clusterId: string;
+  /** See `BackupFacts.author`. */
+  readonly author: string;
+  readonly origin: StoreOrigin | undefined;
+  /** Returns the authors of all current members. */
+  authors(): readonly string[];
+  /** Whether the node is the leader and ready to serve. */
+  leads(): boolean;
+  /** Whether the node is the only member. */
+  isAlone(): boolean;
+  /** Resolves once every acknowledged write is applied, to the revisions at that point. */
+  catchUp(signal: AbortSignal): Promise<Progress>;
+  /** Takes a snapshot and calls `use` with it. */
+  withSnapshot<T>(signal: AbortSignal, use: (snapshot: TakenSnapshot) => Promise<T>): Promise<T>;
+  /** Returns the index of the last applied entry. */
+  lastApplied(): number;
+  /** Like `LogStore.read`, but resolves to `undefined` if the log cannot provide entry `from`. */
+  readLog(from: number, to: number, bytesMax: number): Promise<readonly Entry[] | undefined>;
+  /** See `LogStore.bytesAfter`. */
+  logBytesAfter(index: number): number;
+}
+
+export interface TakenSnapshot {
+  /** The snapshot, sealed as a backup. */
+  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly bytes: number;
+  readonly index: number;
+  readonly revision: number;
+  readonly createdAtMs: number;
+}
+
+export interface BackupCounters {
+  saved: number;
+  unchanged: number;
+  failed: number;
+  retries: number;
+  cleanupsFailed: number;
+  piecesSaved: number;
+  piecesMerged: number;
+  piecesFailed: number;
+  /** How often a series ended early, so that a full backup was needed. */
+  seriesBroken: number;
+  uploadedBytes: number;
+}

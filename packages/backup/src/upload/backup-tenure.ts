@@ -1,0 +1,188 @@
+import type { BackupReport } from "@d-engine/client";
+import { Backoff, type Clock, EngineError, type Logger } from "@d-engine/core";
+import type { BackupKey } from "../format/backup-key.js";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
+import { BackupSeries } from "./backup-series.js";
+import { ContinuousBackup } from "./continuous-backup.js";
+import { PieceUploads, UPLOAD_RETRY_POLICY } from "./piece-uploads.js";
+import { SingleFlight } from "./single-flight.js";
+import type { WriteTimes } from "./write-times.js";
+
+export interface BackupTenureSetup {
+  readonly node: BackedUpNode;
+  readonly settings: ResolvedBackupSettings;
+  readonly key: BackupKey;
+  readonly times: WriteTimes;
+  readonly openTarget: (signal: AbortSignal) => BackupTarget;
+  readonly clock: Pick<Clock, "wallMs" | "nowMs">;
+  readonly logger: Logger;
+  readonly counters: BackupCounters;
+}
+
+/** How long a backup that is made up may take before it counts as overdue. */
+const graceMsMax = 60_000;
+const retryPolicy = { firstMs: 5_000, maxMs: 300_000 };
+
+/**
+ * The backups of one period of leadership. It has no timer: each tick of the node compares the wall
+ * clock with the next due time, which also works after the machine has slept. Pieces are uploaded
+ * beside full backups, so that a long backup does not add to the lag.
+ */
+export class BackupTenure {
+  readonly continuous: ContinuousBackup | undefined;
+  readonly uploads: PieceUploads | undefined;
+  /** Lists the target, takes a full backup if one is due, and merges pieces. */
+  readonly upkeep = new SingleFlight(() => this.#attempt());
+  readonly #setup: BackupTenureSetup;
+  readonly #series: BackupSeries;
+  readonly #ended = new AbortController();
+  readonly #retries: Backoff;
+  /** When to list the target next, or `undefined` to wait for the first write. */
+  #dueAtMs: number | undefined;
+  /** When the first attempt since the last success began. */
+  #tryingSinceMs: number | undefined;
+  #failure: Error | undefined;
+  #isOverdue = false;
+  #isCheckAsked = false;
+
+  constructor(setup: BackupTenureSetup) {
+    const { backupIntervalMs, backupLagMs: lagMs } = setup.settings;
+    const { signal } = this.#ended;
+    const openTarget = () => setup.openTarget(signal);
+    const continuous = lagMs === 0 ? undefined : new ContinuousBackup(setup);
+    this.#setup = setup;
+    this.continuous = continuous;
+    this.uploads =
+      continuous && new PieceUploads({ ...setup, continuous, lagMs, openTarget, signal });
+    this.#series = new BackupSeries({ ...setup, continuous });
+    const maxMs = Math.min(retryPolicy.maxMs, backupIntervalMs);
+    this.#retries = new Backoff({ ...retryPolicy, maxMs });
+    this.#dueAtMs = setup.clock.wallMs();
+  }
+
+  report(): BackupReport {
+    const lagMs = this.continuous?.lagMs;
+    const hasPieces = lagMs !== undefined && this.continuous?.base !== undefined;
+    return {
+      currentAtMs: hasPieces
+        ? Math.floor(this.#setup.clock.wallMs() - lagMs)
+        : this.#series.currentAtMs,
+      failure: (this.uploads?.failure ?? this.#failure)?.message,
+      isOverdue: this.#isOverdue,
+      ...(lagMs !== undefined && { lagMs }),
+    };
+  }
+
+  tick(): void {
+    const nowMs = this.#setup.clock.wallMs();
+    this.#checkOverdue(nowMs);
+    this.uploads?.tick();
+    if (this.upkeep.pending !== undefined) return;
+    const mayMerge = this.#failure === undefined && this.continuous?.canMerge === true;
+    if (mayMerge || this.#isDue(nowMs)) void this.upkeep.run();
+  }
+
+  /** Makes the next run of `upkeep` list the target, and starts that run. */
+  check(): Promise<void> {
+    this.#isCheckAsked = true;
+    return this.upkeep.run();
+  }
+
+  /** Resolves once the target has all that is applied. `isFull` asks for a full backup. */
+  async backUp(isFull: boolean): Promise<void> {
+    const { continuous, uploads } = this;
+    if (isFull || uploads === undefined) {
+      await this.upkeep.pending;
+      this.#series.isOwed = true;
+      await this.#checked();
+    }
+    // The first upload may find that the series is broken.
+    for (let round = 0; round < 2 && uploads !== undefined; round++) {
+      if (continuous?.base === undefined) await this.upkeep.pending;
+      if (continuous?.pending === undefined) return;
+      if (continuous.base === undefined) await this.#checked();
+      await uploads.flight.run();
+      if (uploads.failure !== undefined) throw uploads.failure;
+      if (continuous.base !== undefined) return;
+    }
+    if (uploads === undefined) return;
+    throw new EngineError("STORAGE_IO_ERROR", "the backup target is too slow for the writes");
+  }
+
+  /** Aborts what is running. */
+  end(): void {
+    this.#ended.abort(new EngineError("CLOSED", "the node is closing or no longer leads"));
+  }
+
+  async #checked(): Promise<void> {
+    await this.check();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  #isDue(nowMs: number): boolean {
+    const { times, settings } = this.#setup;
+    const { revision = 0, authRevision = 0 } = times.last ?? {};
+    if (this.#dueAtMs === undefined) return revision + authRevision > 0;
+    const isBroken = this.continuous !== undefined && this.continuous.base === undefined;
+    if (isBroken && this.#failure === undefined) return true;
+    const waitMs = this.#dueAtMs - nowMs;
+    // A wait of more than one interval means that the clock has been set back.
+    return waitMs <= 0 || waitMs > settings.backupIntervalMs;
+  }
+
+  async #attempt(): Promise<void> {
+    const { openTarget, settings, clock, logger } = this.#setup;
+    const { signal } = this.#ended;
+    const nowMs = clock.wallMs();
+    const isDue = this.#isCheckAsked || this.#isDue(nowMs);
+    this.#isCheckAsked = false;
+    this.#tryingSinceMs ??= nowMs;
+    try {
+      const target = openTarget(signal);
+      if (isDue) await this.#series.update(target, signal);
+      await this.#series.merge(target, signal);
+    } catch (error) {
+      return this.#failed(error as Error);
+    }
+    if (this.#failure !== undefined) logger.info("backups work again");
+    const { currentAtMs } = this.#series;
+    this.#dueAtMs = currentAtMs && currentAtMs + settings.backupIntervalMs;
+    this.#tryingSinceMs = undefined;
+    this.#failure = undefined;
+    this.#isOverdue = false;
+    this.#retries.reset();
+  }
+
+  #failed(error: Error): void {
+    const { clock, logger, counters } = this.#setup;
+    const { signal } = this.#ended;
+    const isRepeated = this.#failure !== undefined;
+    this.#failure = error;
+    if (signal.aborted) return logger.info(`backup interrupted: ${signal.reason.message}`);
+    // No piece is uploaded before a listing has succeeded, and trying one costs little.
+    const isUrgent =
+      this.continuous !== undefined && !this.continuous.base && !this.#series.hasListed;
+    const delayMs = isUrgent
+      ? Math.min(UPLOAD_RETRY_POLICY.maxMs, this.#setup.settings.backupLagMs / 2)
+      : this.#retries.nextMs();
+    this.#dueAtMs = clock.wallMs() + Math.min(delayMs, this.#setup.settings.backupIntervalMs);
+    counters.failed++;
+    if (isUrgent && isRepeated) return;
+    logger.error(`backup failed, next attempt in ${delayMs} ms: ${error.message}`);
+  }
+
+  #checkOverdue(nowMs: number): void {
+    const tryingSinceMs = this.#tryingSinceMs;
+    if (tryingSinceMs === undefined || this.#isOverdue) return;
+    const { backupIntervalMs } = this.#setup.settings;
+    const { currentAtMs = tryingSinceMs - backupIntervalMs } = this.#series;
+    const lateFromMs = currentAtMs + backupIntervalMs;
+    if (nowMs - lateFromMs < backupIntervalMs) return;
+    if (nowMs - tryingSinceMs < Math.min(backupIntervalMs, graceMsMax)) return;
+    this.#isOverdue = true;
+    const since = new Date(lateFromMs).toISOString();
+    this.#setup.logger.error(`backup overdue: none has succeeded since one was due at ${since}`);
+  }
+}

@@ -1,0 +1,292 @@
+import { randomBytes } from "node:crypto";
+import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
+import type { StoredStore } from "../catalog/stored-store.js";
+import type { BackupKey } from "../format/backup-key.js";
+import {
+  compareProgress,
+  type LogPosition,
+  named,
+  type Stored,
+  type StoredBackup,
+  type StoredPiece,
+} from "../format/backup-name.js";
+import { readPiece, writePiece } from "../targets/backup-source.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
+import { cutPiece, PIECE_BYTES_MAX, positionAt } from "./cut-piece.js";
+import type { AppliedState, WriteMark, WriteTimes } from "./write-times.js";
+
+export interface ContinuousBackupSetup {
+  readonly node: BackedUpNode;
+  readonly times: WriteTimes;
+  readonly key: BackupKey;
+  readonly clock: Pick<Clock, "wallMs" | "nowMs">;
+  readonly logger: Logger;
+  readonly counters: BackupCounters;
+}
+
+/** The newest full backup of a series, and the pieces that lead from it to the series' end. */
+interface Chain {
+  base: StoredBackup;
+  start: Stored<"start">;
+  pieces: StoredPiece[];
+}
+
+/** The end of a series at some moment. */
+export interface ChainEnd {
+  readonly chain: Chain;
+  readonly position: LogPosition;
+}
+
+/** This many pieces of one level are merged into one of the next. */
+const mergedPieces = 16;
+/** How many series a new leader tries to continue. There are several only if stores share an id. */
+const seriesTriedMax = 3;
+
+/**
+ * Uploads the applied log in pieces (rule: continuous-backup). `upload` may run beside the other
+ * methods, but those must run one at a time.
+ */
+export class ContinuousBackup {
+  readonly #setup: ContinuousBackupSetup;
+  #chain: Chain | undefined;
+  /** The state that the target is known to have, even if the series cannot be continued. */
+  #saved: (AppliedState & { readonly atMs: number }) | undefined;
+  /** The entry from which on the log is needed while there is no chain. */
+  #neededFrom: number | undefined = 0;
+  /** A series in which this process has found a damaged piece. */
+  #damaged: string | undefined;
+  /** Whether the target has ever lost an object. It may then lack writes of any age. */
+  #hasLostData = false;
+
+  constructor(setup: ContinuousBackupSetup) {
+    this.#setup = setup;
+  }
+
+  /** The backup that new pieces continue. Without one, a full backup is needed. */
+  get base(): StoredBackup | undefined {
+    return this.#chain?.base;
+  }
+
+  get bytesSinceBase(): number {
+    return this.#chain?.pieces.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0;
+  }
+
+  get end(): ChainEnd | undefined {
+    const chain = this.#chain;
+    return chain && { chain, position: endOf(chain) };
+  }
+
+  /** The first entry that the log must keep. The next leader checks the last uploaded one. */
+  get neededFrom(): number | undefined {
+    return this.#chain === undefined ? this.#neededFrom : endOf(this.#chain).index;
+  }
+
+  /** The oldest change that the target is not known to have. */
+  get pending(): WriteMark | undefined {
+    return this.#setup.times.firstBeyond(this.#saved ?? { index: 0, revision: 0, authRevision: 0 });
+  }
+
+  /** The target has every write that was acknowledged this long ago. `undefined` if unknown. */
+  get lagMs(): number | undefined {
+    const { clock } = this.#setup;
+    const { pending } = this;
+    if (pending === undefined) return 0;
+    if (this.#saved === undefined && this.#hasLostData) return undefined;
+    if (pending.sinceMs !== undefined) return Math.ceil(clock.nowMs() - pending.sinceMs);
+    const lagMs = this.#saved && Math.ceil(clock.wallMs() - this.#saved.atMs);
+    return lagMs !== undefined && lagMs > 0 ? lagMs : undefined;
+  }
+
+  /**
+   * Checks the chain against a listing, or finds one that this node's log continues. `before` is
+   * `end` from before the listing began.
+   */
+  async resume(target: BackupTarget, store: StoredStore, before: ChainEnd | undefined) {
+    if (before !== undefined) {
+      const { chain, position } = before;
+      const has = ({ name }: Stored) => store.objects.some((one) => one.name === name);
+      const listed = [chain.base, chain.start].every(has)
+        ? store.piecesBetween(chain.start, position)
+        : undefined;
+      const newer = chain.pieces.filter(({ from }) => from.index >= position.index);
+      if (listed !== undefined) chain.pieces = [...listed, ...newer];
+      else this.#distrust(`${target.describe("")} has lost a backup or piece`);
+    }
+    if (this.#chain === undefined) await this.#findChain(target, store);
+  }
+
+  async #findChain(target: BackupTarget, store: StoredStore): Promise<void> {
+    const { node, key, logger } = this.#setup;
+    const tried = new Set<string>();
+    for (const base of [...store.backups].reverse()) {
+      const start = store.startOf(base);
+      if (start === undefined || tried.has(start.series) || tried.size === seriesTriedMax) continue;
+      tried.add(start.series);
+      if (start.series === this.#damaged || start.isEncrypted !== key.isSet) continue;
+      const chain = { base, start, pieces: store.piecesAfter(base) };
+      const end = endOf(chain);
+      if ((await positionAt(node, end.index))?.tag !== end.tag) continue;
+      try {
+        await readPiece(target, start, key);
+        return this.#adopt(chain);
+      } catch (error) {
+        if (!isUnusable(error)) throw error;
+        logger.warn(`taking a new backup, because ${error.message}`);
+      }
+    }
+    const isFirstListing = this.#neededFrom === 0;
+    this.#neededFrom = undefined;
+    if (isFirstListing && tried.size > 0)
+      this.#broken(`${target.describe("")} has no series that this node can continue`);
+  }
+
+  /** Call before a full backup is taken, and pass the result to `follow`. */
+  beforeBackup(): ChainEnd | undefined {
+    this.#neededFrom = this.#setup.node.lastApplied();
+    return this.end;
+  }
+
+  /** Makes new pieces continue `base`, a verified backup of the log up to the entry `index`. */
+  async follow(target: BackupTarget, base: StoredBackup, index: number, before?: ChainEnd) {
+    const { node, key } = this.#setup;
+    const kept = before?.chain === this.#chain ? before : undefined;
+    const position = kept?.position ?? (await positionAt(node, index));
+    if (position === undefined) {
+      const message = `the log was purged while ${target.describe(base.name)} was being uploaded`;
+      throw new EngineError(
+        "STORAGE_IO_ERROR",
+        `${message}; the target is too slow for the writes`,
+      );
+    }
+    const series = kept?.chain.start.series ?? randomBytes(4).toString("hex");
+    const start = named(base, { kind: "start", series, position });
+    await writePiece(target, start, key, new Uint8Array(0));
+    const pieces = kept?.chain.pieces.filter(({ from }) => from.index >= position.index) ?? [];
+    if (kept === undefined) this.#adopt({ base, start, pieces });
+    else Object.assign(kept.chain, { base, start, pieces });
+    return start;
+  }
+
+  /** Uploads all changes that have been applied so far. Does nothing without a chain. */
+  async upload(target: BackupTarget, signal: AbortSignal): Promise<void> {
+    const { node, times, key, counters } = this.#setup;
+    const chain = this.#chain;
+    const goal = times.last;
+    while (chain !== undefined && chain === this.#chain && goal !== undefined) {
+      const [from, saved] = [endOf(chain), this.#saved!];
+      if (from.index >= goal.index || compareProgress(goal, saved) <= 0) return;
+      const cut = await cutPiece(node, from.index, times.after(from.index), signal);
+      if (chain !== this.#chain) return;
+      if (cut === undefined) return this.#lose(`the log no longer has entry ${from.index + 1}`);
+      const { body, to, reached = saved } = cut;
+      const ending = { kind: "piece", series: chain.start.series, from, to, level: 0 } as const;
+      const facts = { ...chain.start, ...reached, author: node.author };
+      const piece = named(facts, ending, body.length);
+      await writePiece(target, piece, key, body);
+      counters.piecesSaved++;
+      chain.pieces.push(piece);
+      if (chain === this.#chain) this.#reach(piece, to.index);
+    }
+  }
+
+  /** Whether `merge` has something to do. */
+  get canMerge(): boolean {
+    return mergeable(this.#chain?.pieces ?? []) !== undefined;
+  }
+
+  /** Replaces one run of small pieces with a single piece, and resolves to the replaced ones. */
+  async merge(target: BackupTarget): Promise<readonly StoredPiece[]> {
+    const { node, key, counters } = this.#setup;
+    const chain = this.#chain;
+    const run = chain && mergeable(chain.pieces);
+    if (chain === undefined || run === undefined) return [];
+    const bodies: Uint8Array[] = [];
+    try {
+      for (const piece of run) bodies.push(await readPiece(target, piece, key));
+    } catch (error) {
+      if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
+      this.#damaged = chain.start.series;
+      this.#distrust(error.message);
+      return [];
+    }
+    const [body, { from, level }, last] = [Buffer.concat(bodies), run[0]!, run.at(-1)!];
+    const ending = {
+      kind: "piece",
+      series: last.series,
+      from,
+      to: last.to,
+      level: level + 1,
+    } as const;
+    const merged = named({ ...last, author: node.author }, ending, body.length);
+    await writePiece(target, merged, key, body);
+    counters.piecesMerged++;
+    chain.pieces.splice(chain.pieces.indexOf(run[0]!), run.length, merged);
+    return run;
+  }
+
+  /** Returns the pieces within the chain's span that it does not use, such as merged ones. */
+  unneeded(store: StoredStore): StoredPiece[] {
+    const chain = this.#chain;
+    if (chain === undefined) return [];
+    const { series, position } = chain.start;
+    const used = new Set(chain.pieces.map(({ name }) => name));
+    return store.pieces.filter(
+      ({ name, from, to, ...piece }) =>
+        piece.series === series &&
+        from.index >= position.index &&
+        to.index < endOf(chain).index &&
+        !used.has(name),
+    );
+  }
+
+  #adopt(chain: Chain): void {
+    this.#chain = chain;
+    this.#reach(chain.pieces.at(-1) ?? chain.base, endOf(chain).index);
+  }
+
+  #reach({ revision, authRevision, atMs }: Stored, index: number): void {
+    this.#saved = { index, revision, authRevision, atMs };
+    this.#setup.times.forgetBefore(index);
+  }
+
+  /** Like `#lose`, if the target no longer has what was uploaded. */
+  #distrust(reason: string): void {
+    this.#saved = undefined;
+    this.#hasLostData = true;
+    this.#lose(reason);
+  }
+
+  #lose(reason: string): void {
+    if (this.#chain === undefined) return;
+    this.#chain = undefined;
+    this.#neededFrom = undefined;
+    this.#broken(reason);
+  }
+
+  #broken(reason: string): void {
+    this.#setup.counters.seriesBroken++;
+    this.#setup.logger.warn(`continuous backup starts over, because ${reason}`);
+  }
+}
+
+function endOf({ start, pieces }: Chain): LogPosition {
+  return pieces.at(-1)?.to ?? start.position;
+}
+
+/** Whether an object is damaged, gone or encrypted with another key, rather than out of reach. */
+function isUnusable(error: unknown): error is EngineError {
+  return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "INVALID_REQUEST");
+}
+
+/** Returns the first run of pieces of one level that fits into one piece. */
+function mergeable(pieces: readonly StoredPiece[]): StoredPiece[] | undefined {
+  let [first, bytes] = [0, 0];
+  for (const [at, piece] of pieces.entries()) {
+    if (piece.level !== pieces[first]!.level) [first, bytes] = [at, 0];
+    bytes += piece.bytes;
+    while (bytes > PIECE_BYTES_MAX && first < at) bytes -= pieces[first++]!.bytes;
+    if (at + 1 - first === mergedPieces) return pieces.slice(first, at + 1);
+  }
+  return undefined;
+}

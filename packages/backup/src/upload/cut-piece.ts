@@ -1,0 +1,72 @@
+import { createHash } from "node:crypto";
+import type { Entry } from "@d-engine/core";
+import { isSystemCommand } from "@d-engine/node";
+import type { LogPosition } from "../format/backup-name.js";
+import { PieceWriter } from "../format/piece-format.js";
+import type { BackedUpNode } from "./backed-up-node.js";
+import type { WriteMark } from "./write-times.js";
+
+/** A piece ends with the first entry that makes it this large. It then fits one S3 request. */
+export const PIECE_BYTES_MAX = 4 * 2 ** 20;
+/** Decoding this much blocks the event loop for about a millisecond. */
+const sliceBytesMax = 256 * 1024;
+/** Room for the entry that fills a piece, so that the piece need not be copied. */
+const slackBytes = 16 * 1024;
+
+export interface CutPiece {
+  readonly body: Uint8Array;
+  readonly to: LogPosition;
+  /** The last mark that the piece reaches, if any. */
+  readonly reached: WriteMark | undefined;
+}
+
+/**
+ * Encodes the log after the entry `after`, up to the last of `marks` or until the piece is full.
+ * Resolves to `undefined` if the log no longer has these entries.
+ */
+export async function cutPiece(
+  node: Pick<BackedUpNode, "readLog" | "logBytesAfter">,
+  after: number,
+  marks: readonly WriteMark[],
+  signal: AbortSignal,
+): Promise<CutPiece | undefined> {
+  const writer = new PieceWriter(
+    after,
+    Math.min(node.logBytesAfter(after), PIECE_BYTES_MAX) + slackBytes,
+  );
+  const end = marks.at(-1)!.index + 1;
+  let next = 0;
+  for (let from = after + 1; ; ) {
+    signal.throwIfAborted();
+    const entries = await node.readLog(from, end, sliceBytesMax);
+    if (entries === undefined) return undefined;
+    for (const entry of entries) {
+      const { index, payload } = entry;
+      if (payload.kind === "command" && !isSystemCommand(payload.command)) {
+        writer.add(index, payload.command);
+      }
+      const mark = marks[next]!;
+      const isMarked = index === mark.index;
+      const isLast = index + 1 === end || writer.bytes >= PIECE_BYTES_MAX;
+      if (isMarked || isLast) writer.mark(index, mark.atMs, isMarked ? mark.revision : undefined);
+      if (isMarked) next++;
+      if (isLast) return { body: writer.finish(), to: positionOf(entry), reached: marks[next - 1] };
+    }
+    from += entries.length;
+  }
+}
+
+/** Resolves to the position of an applied entry, or to `undefined` if the log does not have it. */
+export async function positionAt(
+  node: Pick<BackedUpNode, "readLog" | "lastApplied">,
+  index: number,
+): Promise<LogPosition | undefined> {
+  const entries = index > node.lastApplied() ? undefined : await node.readLog(index, index + 1, 1);
+  return entries && positionOf(entries[0]!);
+}
+
+function positionOf({ index, term, payload }: Entry): LogPosition {
+  const hash = createHash("sha256").update(`${term} ${payload.kind} `);
+  if (payload.kind === "command") hash.update(payload.command);
+  return { index, tag: hash.digest("hex").slice(0, 8) };
+}
