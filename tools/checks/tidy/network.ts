@@ -7,6 +7,7 @@ const production =
 const allowedFolders: readonly RegExp[] = [
   /^packages\/rpc\/src\/client\//,
   /^packages\/server\/src\/wire\//,
+  /^packages\/backup\/src\/targets\/s3\/http-request\.ts$/,
   // Local sockets inside a data directory.
   /^packages\/storage\/src\/node\//,
   /^packages\/platform\/src\//,
