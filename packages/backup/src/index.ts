@@ -1,7 +1,16 @@
-export { storeChanges } from "./catalog/ancestry.js";
-export { NoBackupError, pointText, type RestoreLimit } from "./catalog/choose-backup.js";
+export {
+  forkText,
+  isSelected,
+  NoBackupError,
+  pointText,
+  type RestoreLimit,
+  selectorOf,
+} from "./catalog/choose-backup.js";
+export { recordChoice } from "./catalog/line-records.js";
+export { storeChanges } from "./catalog/old-succession.js";
 export { type RestorableSpan, restorableSpans } from "./catalog/restorable-spans.js";
-export { readCatalog } from "./catalog/stored-store.js";
+export { type Catalog, readCatalog } from "./catalog/stored-store.js";
+export { Succession } from "./catalog/succession.js";
 export {
   BACKUP_SEAL_BYTES,
   type BackupFile,
@@ -14,7 +23,7 @@ export {
   verifySource,
 } from "./format/backup-file.js";
 export { BackupKey } from "./format/backup-key.js";
-export { parseName, type StoredBackup } from "./format/backup-name.js";
+export { clusterOf, parseName, type StoredBackup } from "./format/backup-name.js";
 export { startsEncrypted } from "./format/encryption.js";
 export {
   type InspectSnapshotOptions,
@@ -67,3 +76,4 @@ export { readAccount } from "./targets/s3/s3-account.js";
 export { backUpAtExit } from "./upload/back-up-at-exit.js";
 export type { BackedUpNode, BackupCounters } from "./upload/backed-up-node.js";
 export { BackupScheduler } from "./upload/backup-scheduler.js";
+export { hasWrites } from "./upload/has-writes.js";

@@ -400,6 +400,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     history.visit(from, to ?? revision + 1, visit);
   }
 
+  /** Whether a recent revision is known to come from expiry. @internal */
+  isExpiry(revision: number): boolean {
+    return this.#store.leases.expiries.has(revision);
+  }
+
   /** Returns the events of a revision that is complete and not compacted, unread. @internal */
   eventsOf(revision: number): RevisionEvents {
     return this.#store.history.eventsOf(revision);

@@ -15,7 +15,7 @@ import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storag
 import { Attempts } from "./auth/attempts.js";
 import { BackupTap } from "./backups/backup-tap.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
-import { backupLogger, checkBackupsApart, startBackups } from "./backups/start-backups.js";
+import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { hasOlderProcesses } from "./local/older-processes.js";
@@ -231,7 +231,11 @@ async function assembleKvNode(
   });
   const attempts = new Attempts(nowMs);
   const running = { node, lease, attempts, peers, security, instances, founding, search };
-  const backups = logTap && startBackups({ ...running, logger }, backupSettings, logTap);
+  const backups =
+    logTap &&
+    startBackups({ ...running, logger }, backupSettings, logTap, () =>
+      placeOf(files.directory, files.fileSystem),
+    );
   return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }
 

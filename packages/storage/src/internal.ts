@@ -1,5 +1,6 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
+export { originOf } from "./directory/file-origin.js";
 export { DIRECTORY_FORMAT, IDENTITY_NAME, readIdentity } from "./directory/identity-file.js";
 export { removeTree } from "./directory/remove-tree.js";
 export { LONE_STARTS_NAME, STARTS_NAME } from "./directory/start-file.js";

@@ -84,6 +84,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   backup_series_broken_total: "rising: the target is too slow, or loses objects",
   backup_timestamp_seconds: "older than two intervals, or missing on the leader: no recent backup",
   backup_failing: "1: the log and `d-engine status` say [why](backups.md#check-that-backups-work)",
+  backup_conflict: "1: two stores share a `backupTo`; `d-engine status` names them",
   backup_overdue: "1: backups fail, or take longer than `interval_ms`",
   backup_cleanups_failed_total: "rising: old backups pile up; the log says why",
   log_lines_dropped_total: "rising: the log collector is stuck",

@@ -1,7 +1,8 @@
 import { EngineError } from "@d-engine/core";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
-import { ancestorsOf, currentStores, storeChanges } from "./ancestry.js";
+import { storeChanges } from "./old-succession.js";
 import type { Catalog, StoredStore } from "./stored-store.js";
+import { isPredecessor, Succession } from "./succession.js";
 
 /** The last point to restore: a Unix time in milliseconds, or a revision. */
 export type RestoreLimit =
@@ -11,9 +12,9 @@ export type RestoreLimit =
 export interface Choice {
   /** The target's path or URL, for errors. */
   readonly shown: string;
-  /** The start of a cluster id, or empty. */
+  /** The start of a line's selector, or empty. */
   readonly cluster: string;
-  readonly until: RestoreLimit | undefined;
+  readonly until?: RestoreLimit | undefined;
   readonly nowMs: number;
 }
 
@@ -26,6 +27,7 @@ export interface RestorePlan {
 }
 
 const shownMax = 10;
+const several = "has backups of more than one store";
 
 /** The target can be read, and has no backup. */
 export class NoBackupError extends EngineError {
@@ -43,17 +45,17 @@ export class NoBackupError extends EngineError {
  */
 export function* restorePlans(catalog: Catalog, choice: Choice): Generator<RestorePlan, void> {
   const { shown, until } = choice;
-  const stores = chosenStores(catalog, choice);
-  const latest = latestStore(stores, choice);
-  const known = [latest, ...ancestorsOf(latest, catalog)].filter((one) => stores.includes(one));
-  const others = stores
-    .filter((one) => !known.includes(one))
-    .sort(byHead)
-    .reverse();
-  // Only a recorded parent is certain. Without one, any store that was replaced may be an ancestor.
-  const line = known.at(-1)!.origin?.parent === undefined ? [...known, ...others] : known;
-  if (until?.kind === "revision" && until.revision > latest.head!.revision) {
-    refuse(`${shown} ends at revision ${latest.head!.revision}; choose an earlier one`);
+  const succession = new Succession(catalog);
+  const latest = chosenLine(catalog, succession, choice);
+  let line = succession.lineage(latest, isPredecessor);
+  if (until?.kind === "revision") {
+    const beside = [...catalog.values()].filter(
+      (one) => hasRevision(one, until.revision) && succession.areRelated(one, latest),
+    );
+    const having = [...line, ...beside].find((one) => hasRevision(one, until.revision));
+    line = succession.lineage(having ?? refuseRevision(line, until.revision, shown), isPredecessor);
+  } else if (until === undefined && latest.backups.length === 0) {
+    line = [];
   }
   let hasPlan = false;
   for (const store of line) {
@@ -100,37 +102,93 @@ function comparePlans(a: RestorePlan, b: RestorePlan): number {
   );
 }
 
-function chosenStores(catalog: Catalog, { shown, cluster }: Choice): StoredStore[] {
-  const all = [...catalog.values()].filter(({ head }) => head !== undefined);
-  if (all.length === 0) throw new NoBackupError(shown);
-  const stores = all.filter(({ clusterId }) => clusterId.startsWith(cluster));
-  if (stores.length === 0)
-    refuse(`${shown} has no backup of cluster ${cluster}; check the location`);
-  return stores;
+export function hasRevision({ backups: [first], head }: StoredStore, revision: number): boolean {
+  return first !== undefined && first.revision <= revision && revision <= head!.revision;
 }
 
-function latestStore(stores: readonly StoredStore[], { shown, nowMs }: Choice): StoredStore {
-  const current = currentStores(stores);
-  const isMixed = current.some((store) => storeChanges(store, nowMs).size > 0);
-  if (current.length === 1 && !isMixed) return current[0]!;
-  const several = `${shown} has backups of more than one store`;
-  if (!isMixed) {
-    const choices = current.sort(byHead).slice(-shownMax).map(choiceText);
-    return refuse(`${several}; choose with ${choices.join(", or ")}`);
+/** Revisions jump at each restore, so most numbers have never been one. */
+function refuseRevision(lineage: readonly StoredStore[], revision: number, shown: string): never {
+  const { head } = lineage[0]!;
+  const ranges = lineage
+    .flatMap(({ backups: [first], head }) =>
+      first ? `${first.revision} to ${head!.revision}` : [],
+    )
+    .slice(0, shownMax);
+  const problem =
+    revision > head!.revision
+      ? `${shown} ends at revision ${head!.revision}; choose an earlier one`
+      : `${shown} has no revision ${revision}; choose one from ${ranges.join(", or ")}`;
+  const atMs = [revision, revision * 1_000].find((ms) => ms > 1e12 && ms < 5e12);
+  return refuse(
+    atMs ? `${problem}. If you mean a time, write ${new Date(atMs).toISOString()}` : problem,
+  );
+}
+
+/** Returns a value for `--cluster` that selects only this line, even once its cluster has more. */
+export function exactSelectorOf({ id, clusterId }: StoredStore): string {
+  return id === clusterId ? `${id}_00000000` : id;
+}
+
+/** Like `exactSelectorOf`, but just the cluster id if that is enough. */
+export function selectorOf(line: StoredStore, catalog: Catalog): string {
+  const hasBranches = [...catalog.keys()].some((other) => other.startsWith(`${line.id}_`));
+  return hasBranches ? exactSelectorOf(line) : line.id;
+}
+
+export function isSelected(line: StoredStore, cluster: string): boolean {
+  return exactSelectorOf(line).startsWith(cluster);
+}
+
+/** Returns the current one of the selected lines. Throws like `restorePlans`. */
+export function chosenLine(catalog: Catalog, succession: Succession, choice: Choice): StoredStore {
+  const { shown, cluster, nowMs } = choice;
+  if (succession.current.length === 0) throw new NoBackupError(shown);
+  const selected = new Map([...catalog].filter(([, line]) => isSelected(line, cluster)));
+  const ofAll = succession.current.filter(({ id }) => selected.has(id));
+  const current = ofAll.length > 0 ? ofAll : new Succession(selected).current;
+  if (current.length === 0)
+    refuse(`${shown} has no backup of cluster ${cluster}; check the location`);
+  if (current.every((line) => storeChanges(line, nowMs).size === 0)) {
+    return current.length === 1
+      ? current[0]!
+      : refuse(forkText(current, succession, catalog, shown));
   }
   const newest = current.flatMap(({ backups }) => [
     ...new Map(backups.map(({ author, name }) => [author, name])).values(),
   ]);
   return refuse(
-    `${several} with the same cluster id; see "d-engine snapshot list", and append the name of a ` +
+    `${shown} ${several} with the same cluster id; see "d-engine snapshot list", and append the name of a ` +
       "backup to the location. That restores the backup without the writes after it. The newest " +
       `of each node: ${newest.sort().slice(-shownMax).join(", ")}`,
   );
 }
 
-function choiceText({ clusterId, head, origin }: StoredStore): string {
+/** Lists the lines that compete, and says how to choose. */
+export function forkText(
+  lines: readonly StoredStore[],
+  succession: Succession,
+  catalog: Catalog,
+  shown: string,
+): string {
+  const choices = [...lines]
+    .sort(byHead)
+    .slice(-shownMax)
+    .map((line) => choiceText(line, succession, catalog));
+  const location = /^[\w/\\:.@+-]+$/.test(shown) ? shown : `'${shown.replaceAll("'", "'\\''")}'`;
+  return (
+    `${shown} ${several}; choose with ${choices.join(", or ")}. To record the choice for ` +
+    `restoreIfEmpty, add that option to "d-engine snapshot choose ${location}"`
+  );
+}
+
+export function choiceText(line: StoredStore, succession: Succession, catalog: Catalog): string {
+  const { head, origin, homes } = line;
+  const count = succession.writesOnlyIn(line);
+  // Without a home, the line is of an older version, which does not say what it shares.
+  const isCounted = homes.length > 0 && succession.current.length > 1;
+  const writes = isCounted ? ` with ${count} ${count === 1 ? "write" : "writes"} of its own` : "";
   const parent = origin?.parent === undefined ? "" : `, which was restored from ${origin.parent}`;
-  return `--cluster ${clusterId} for the store that ends at ${pointText(head!)}${parent}`;
+  return `--cluster ${selectorOf(line, catalog)} for the store that ends at ${pointText(head!)}${writes}${parent}`;
 }
 
 function byHead(a: StoredStore, b: StoredStore): number {

@@ -10,6 +10,7 @@ export interface Point {
 /** Any point from `from` to `to` can be restored. */
 export interface RestorableSpan {
   readonly clusterId: string;
+  readonly line: string;
   readonly from: Point;
   readonly to: Point;
   /** Whether the target has later writes that no backup leads to. */
@@ -30,7 +31,13 @@ export function restorableSpans(store: StoredStore): RestorableSpan[] {
     const endsInGap = store.pieces.some(
       ({ revision }) => revision > to.revision && revision < next,
     );
-    return { clusterId: store.clusterId, from: pointOf(from), to: pointOf(to), endsInGap };
+    return {
+      clusterId: store.clusterId,
+      line: store.id,
+      from: pointOf(from),
+      to: pointOf(to),
+      endsInGap,
+    };
   });
 }
 

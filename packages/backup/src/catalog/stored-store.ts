@@ -1,6 +1,10 @@
+import { RESTORED_REVISION_GAP } from "@d-engine/kv";
 import {
+  clusterOf,
   compareProgress,
   type LogPosition,
+  NO_PROGRESS,
+  type Progress,
   parseName,
   positionText,
   type Stored,
@@ -8,19 +12,24 @@ import {
   type StoredPiece,
   stemOf,
 } from "../format/backup-name.js";
-import type { BackupTarget } from "../targets/backup-target.js";
+import type { BackupTarget, TargetEntry } from "../targets/backup-target.js";
 
-/** A target's objects by cluster id. */
+/** A target's objects by line. */
 export type Catalog = ReadonlyMap<string, StoredStore>;
 
 export async function readCatalog(target: Pick<BackupTarget, "list">): Promise<Catalog> {
-  const objects = (await target.list()).flatMap(({ name, bytes }) => parseName(name, bytes) ?? []);
-  const stores = [...grouped(objects, ({ clusterId }) => clusterId)];
-  return new Map(stores.map(([clusterId, own]) => [clusterId, new StoredStore(clusterId, own)]));
+  return catalogOf(await target.list());
 }
 
-/** All that a target holds under one cluster id. */
+export function catalogOf(entries: readonly TargetEntry[]): Catalog {
+  const objects = entries.flatMap(({ name, bytes }) => parseName(name, bytes) ?? []);
+  const lines = [...grouped(objects, ({ line }) => line)];
+  return new Map(lines.map(([id, own]) => [id, new StoredStore(id, own)]));
+}
+
+/** All that a target holds of one line. */
 export class StoredStore {
+  readonly id: string;
   readonly clusterId: string;
   /** Oldest first, like `backups` and `pieces`. */
   readonly objects: readonly Stored[];
@@ -29,26 +38,59 @@ export class StoredStore {
   /** The newest backup or piece. */
   readonly head: StoredBackup | StoredPiece | undefined;
   readonly origin: Stored<"origin"> | undefined;
-  /** When the store is last known to have run. */
-  readonly activeAtMs: number;
+  readonly links: readonly Stored<"link">[];
+  readonly homes: readonly Stored<"home">[];
+  /** The newest sign that the store still runs. */
+  readonly alive: Stored<"alive"> | undefined;
+  /** The line has no writes of its own up to `birth`, and none after `written`. */
+  readonly birth: Progress;
+  readonly written: Progress;
   readonly #starts: ReadonlyMap<string, Stored<"start">>;
   readonly #piecesFrom: ReadonlyMap<string, readonly StoredPiece[]>;
   /** The furthest piece that can be reached from each position. */
   #furthest: Map<string, StoredPiece> | undefined;
 
-  constructor(clusterId: string, objects: readonly Stored[]) {
-    this.clusterId = clusterId;
+  constructor(id: string, objects: readonly Stored[]) {
+    this.id = id;
+    this.clusterId = clusterOf(id);
     this.objects = [...objects].sort((a, b) => compareProgress(a, b) || a.atMs - b.atMs);
     this.backups = this.objects.filter((one) => one.kind === "backup");
     this.pieces = this.objects.filter((one) => one.kind === "piece");
     this.head = this.objects.filter((one) => one.kind === "backup" || one.kind === "piece").at(-1);
     this.origin = this.objects.find((one) => one.kind === "origin");
-    this.activeAtMs = objects
-      .filter(({ kind }) => kind === "alive")
-      .reduce((latest, { atMs }) => Math.max(latest, atMs), this.head?.atMs ?? 0);
+    this.links = this.objects.filter((one) => one.kind === "link");
+    this.homes = this.objects.filter((one) => one.kind === "home");
+    this.alive = this.objects.filter((one) => one.kind === "alive").at(-1);
+    this.birth = this.homes.at(-1) ?? NO_PROGRESS;
+    this.written = lastWrite(this.objects);
     const starts = this.objects.filter((one) => one.kind === "start");
     this.#starts = new Map(starts.map((start) => [stemOf(start), start]));
     this.#piecesFrom = grouped(this.pieces, (piece) => linkOf(piece, piece.from));
+  }
+
+  get hasWrites(): boolean {
+    return compareProgress(this.written, this.birth) > 0;
+  }
+
+  /** The revision from which to count the line's writes. The jump of a restore does not count. */
+  get firstRevision(): number {
+    const first = this.backups[0]?.revision ?? 0;
+    return first - this.birth.revision < RESTORED_REVISION_GAP ? this.birth.revision : first;
+  }
+
+  /** The generation of the line's latest link, or 0. */
+  get generation(): number {
+    return latestGeneration(this.links);
+  }
+
+  generationFor({ id }: StoredStore): number {
+    return latestGeneration(this.links.filter(({ other }) => other === id));
+  }
+
+  /** The objects that decide the succession. */
+  get outline(): Stored[] {
+    const ends: unknown[] = [this.head, this.written];
+    return this.objects.filter((one) => one.kind !== "piece" || ends.includes(one));
   }
 
   /** Returns `undefined` for a backup that was taken without continuous backup. */
@@ -92,6 +134,22 @@ export class StoredStore {
     }
     return reached;
   }
+}
+
+function lastWrite(objects: readonly Stored[]): Progress {
+  const quiet = new Map(
+    objects.flatMap((one) => (one.kind === "quiet" ? [[stemOf(one), one.since]] : [])),
+  );
+  const ends = objects.flatMap((one): Progress[] => {
+    if (one.kind === "backup")
+      return [{ ...one, revision: quiet.get(stemOf(one)) ?? one.revision }];
+    return one.kind === "piece" && !one.isTransient ? [one] : [];
+  });
+  return ends.sort(compareProgress).at(-1) ?? NO_PROGRESS;
+}
+
+function latestGeneration(links: readonly Stored<"link">[]): number {
+  return links.reduce((latest, { generation }) => Math.max(latest, generation), 0);
 }
 
 function furthestPieces(pieces: readonly StoredPiece[]): Map<string, StoredPiece> {

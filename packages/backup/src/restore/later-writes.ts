@@ -1,4 +1,4 @@
-import { pointText } from "../catalog/choose-backup.js";
+import { pointText, selectorOf } from "../catalog/choose-backup.js";
 import { readCatalog } from "../catalog/stored-store.js";
 import { compareProgress, type StoredBackup } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
@@ -8,11 +8,13 @@ export async function laterWrites(
   target: BackupTarget,
   backup: StoredBackup,
 ): Promise<string | undefined> {
-  const head = (await readCatalog(target)).get(backup.clusterId)?.head;
+  const catalog = await readCatalog(target);
+  const line = catalog.get(backup.line);
+  const head = line?.head;
   if (head === undefined || compareProgress(head, backup) <= 0) return undefined;
   const location = target.describe("");
   return (
     `this backup ends at ${pointText(backup)}, and the writes up to ${pointText(head)} were NOT ` +
-    `restored. To get them, restore ${location} with --cluster ${backup.clusterId}`
+    `restored. To get them, restore ${location} with --cluster ${selectorOf(line!, catalog)}`
   );
 }

@@ -1,13 +1,16 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { PageStore, StoreOrigin } from "@d-engine/core/internal";
 import {
+  hasRevision,
   isWithin,
   pointText,
   type RestoreLimit,
   type RestorePlan,
   restorePlans,
+  selectorOf,
 } from "../catalog/choose-backup.js";
-import { type Catalog, readCatalog } from "../catalog/stored-store.js";
+import { type Catalog, readCatalog, type StoredStore } from "../catalog/stored-store.js";
+import { isWhole, Succession } from "../catalog/succession.js";
 import type { BackupKey } from "../format/backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
@@ -47,10 +50,70 @@ export async function loadLatest(
   options: LatestOptions,
   scratch?: PageStore,
 ): Promise<LoadedLatest> {
-  const { catalog, plans, nowMs } = await planRestore(options);
-  const { plan, state } = await firstIntact(plans, options, scratch);
-  checkWhole(state, options);
-  return { backup: plan.backup, state, origin: originOf(catalog, plan, nowMs) };
+  for (let attempts = 1; ; attempts++) {
+    const { catalog, plans, nowMs } = await planRestore(options);
+    const { plan, state } = await firstIntact(plans, options, scratch);
+    checkWhole(state, options);
+    // A backup without pieces has only been verified. A replay looks for new pieces by itself.
+    if (attempts === 1 && options.until === undefined && plan.end === plan.backup) {
+      const head = (await readCatalog(options.target)).get(plan.store.id)?.head;
+      if (head !== undefined && compareProgress(head, plan.store.head!) > 0) continue;
+    }
+    const succession = new Succession(catalog);
+    warnOfOtherLines(plan.store, succession, catalog, options);
+    const { current } = succession;
+    const isLatest =
+      options.until === undefined &&
+      compareProgress(state, plan.store.written) >= 0 &&
+      current.some((line) => succession.areEqual(line, plan.store));
+    const held = { revision: state.revision, authRevision: state.authRevision };
+    const origin = {
+      ...originOf(catalog, plan, nowMs),
+      held,
+      isLatest,
+      isChosen: current.length > 1,
+    };
+    return { backup: plan.backup, state, origin };
+  }
+}
+
+/** Warns if the user may have meant another line than `line`. */
+function warnOfOtherLines(
+  line: StoredStore,
+  succession: Succession,
+  catalog: Catalog,
+  { until, cluster, warn }: LatestOptions,
+): void {
+  if (cluster) return;
+  const unsaved = [...catalog.values()].find(
+    ({ head, homes, links }) => !head && homes[0] && links.some(({ other }) => other === line.id),
+  );
+  if (unsaved !== undefined && until === undefined) {
+    warn(
+      `the store ${unsaved.id} came after this one, but has no backup; any writes to it are not restored`,
+    );
+  }
+  const edges = succession.edgesOf(line);
+  const advice = (other: StoredStore) =>
+    `to restore from that store, add --cluster ${selectorOf(other, catalog)}`;
+  if (until?.kind === "revision") {
+    const { revision } = until;
+    const held = succession.holdings(line);
+    const twin = [...catalog.values()].find(
+      (one) =>
+        one !== line &&
+        hasRevision(one, revision) &&
+        revision > (held.get(one) ?? one.birth.revision) &&
+        one.clusterId === line.clusterId,
+    );
+    if (twin) warn(`a copy of this store has a different revision ${revision}; ${advice(twin)}`);
+  } else if (until === undefined && !line.hasWrites) {
+    const { to } = edges.find((edge) => edge.relation === "replaces" && isWhole(edge)) ?? {};
+    if (to?.head === undefined) return;
+    warn(
+      `this store went back to an earlier state, and replaced one that ends at ${pointText(to.head)}; ${advice(to)}`,
+    );
+  }
 }
 
 /** Lists a target, and returns the ways to restore from it, best first. There is at least one. */
@@ -133,10 +196,10 @@ function checkWhole(state: Restorable, { target, until, skipDamaged, warn }: Lat
 /** Whatever the clocks say, the new store comes after all that the listing has shown. */
 function originOf(catalog: Catalog, { store }: RestorePlan, nowMs: number): StoreOrigin {
   let [restoredAtMs, highestRevision] = [nowMs, 0];
-  for (const { activeAtMs, head } of catalog.values()) {
-    restoredAtMs = Math.max(restoredAtMs, activeAtMs);
+  for (const { alive, head } of catalog.values()) {
+    restoredAtMs = Math.max(restoredAtMs, head?.atMs ?? 0, alive?.atMs ?? 0);
     const revision = head?.revision ?? 0;
     if (revision < plausibleRevisionMax) highestRevision = Math.max(highestRevision, revision);
   }
-  return { restoredAtMs, parent: store.clusterId, highestRevision };
+  return { restoredAtMs, parent: store.id, highestRevision };
 }

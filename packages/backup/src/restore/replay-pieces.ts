@@ -36,6 +36,8 @@ export interface Replayed {
 const downloadsMax = 8;
 /** A running store merges and deletes pieces while they are read. */
 const listingsMax = 10;
+/** A store that is being replaced may upload its last writes during the restore. */
+const catchUpsMax = 3;
 
 /** Applies the pieces after a backup, up to the limit or to the first that is damaged. */
 export async function replayPieces(setup: ReplaySetup): Promise<Replayed> {
@@ -46,10 +48,19 @@ export async function replayPieces(setup: ReplaySetup): Promise<Replayed> {
     const pieces = replayed.store.piecesAfter(plan.backup);
     const needed = pieces.filter(({ to }) => to.index > machine.lastApplied);
     const failed = await replayAll(needed, setup, replayed);
-    if (failed === undefined) return replayed;
+    if (failed === undefined) {
+      if (replayed.isComplete || setup.until !== undefined || listings > catchUpsMax)
+        return replayed;
+      const store = (await readCatalog(target)).get(plan.store.id);
+      const last = store?.lastPieceAfter(plan.backup);
+      if (last === undefined || last !== store?.head || last.to.index <= machine.lastApplied)
+        return replayed;
+      replayed.store = store;
+      continue;
+    }
     const { piece, error } = failed;
     if (isEngineError(error, "DATA_CORRUPTION")) return { ...replayed, damage: error };
-    const store = (await readCatalog(target)).get(plan.store.clusterId);
+    const store = (await readCatalog(target)).get(plan.store.id);
     const isGone = store?.pieces.every(({ name }) => name !== piece.name);
     if (!isGone || listings === listingsMax) throw error;
     replayed.store = store!;

@@ -2,8 +2,8 @@
 export interface BackupTarget {
   /** Returns the path or `s3://` URL of an entry, or of the target itself for `""`. */
   describe(name: string): string;
-  /** Lists at least the entries that are named like backups, in any order. */
-  list(): Promise<readonly TargetEntry[]>;
+  /** Lists the entries that are named like backups, in any order. May skip names up to `after`. */
+  list(after?: string): Promise<readonly TargetEntry[]>;
   /** Stores about `bytes` bytes. The entry appears only once it is complete. */
   write(name: string, pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<void>;
   read(name: string): AsyncIterable<Uint8Array>;

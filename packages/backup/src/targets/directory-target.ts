@@ -22,11 +22,11 @@ export class DirectoryTarget implements BackupTarget {
     return join(this.#path, name);
   }
 
-  list(): Promise<TargetEntry[]> {
+  list(after = ""): Promise<TargetEntry[]> {
     return naming("reading", this.#path, async () => {
       const entries: TargetEntry[] = [];
       for (const name of (await readdir(this.#path).catch(unlessMissing)) ?? []) {
-        if (!name.startsWith(BACKUP_NAME_START)) continue;
+        if (!name.startsWith(BACKUP_NAME_START) || name <= after) continue;
         const found = await stat(this.describe(name)).catch(unlessMissing);
         if (found?.isFile()) entries.push({ name, bytes: found.size });
       }

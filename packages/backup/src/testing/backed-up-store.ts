@@ -21,6 +21,7 @@ import { restoredRevision } from "../restore/restored-revision.js";
 import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackedUpNode } from "../upload/backed-up-node.js";
 import { BackupScheduler } from "../upload/backup-scheduler.js";
+import { hasWrites } from "../upload/has-writes.js";
 import { MemoryTarget } from "./memory-target.js";
 
 const configuration: MembershipConfiguration = {
@@ -41,9 +42,13 @@ export class BackedUpStore {
   readonly machine: KvStateMachine;
   leads = true;
   author = "aaaaaaaa";
+  place = (++stores).toString(16).padStart(8, "0");
+  isDamaged = false;
+  /** How far this machine's wall clock is ahead of the target's. */
+  skewMs = 0;
   scheduler: BackupScheduler;
   readonly #origin: StoreOrigin | undefined;
-  readonly #log = new Map<number, Entry>();
+  readonly #log: Map<number, Entry>;
   #settings: Settings;
 
   constructor(
@@ -52,7 +57,8 @@ export class BackedUpStore {
   ) {
     this.target = target;
     this.machine = machine;
-    this.clusterId = identity.clusterId ?? `c${++stores}`;
+    this.clusterId = identity.clusterId ?? `c${this.place}`;
+    this.#log = new Map(identity.log);
     this.#origin = identity.origin;
     this.#settings = { backupsKept: 2, backupDaysKept: 0, ...settings };
     this.scheduler = this.start();
@@ -67,7 +73,7 @@ export class BackedUpStore {
       node: this.#node(),
       settings: { ...BACKUP_DEFAULTS, ...this.#settings },
       openTarget: (signal) => this.target.open(signal),
-      clock: { ...nodeClock, ...this.target.clock },
+      clock: { ...nodeClock, ...this.target.clock, wallMs: () => this.#wallMs() },
       logger: { info: log, warn: log, error: log },
       warnAtStop: log,
     });
@@ -106,9 +112,28 @@ export class BackedUpStore {
     return this.target.calls.splice(0).join(" ");
   }
 
-  async backUp(isFull = false): Promise<void> {
-    await this.scheduler.backUp(isFull, new AbortController().signal);
+  async backUp(isFull = false): Promise<number> {
+    const revision = await this.scheduler.backUp(isFull, new AbortController().signal);
     this.target.calls.length = 0;
+    return revision;
+  }
+
+  async stop(): Promise<void> {
+    await this.scheduler.close(60_000);
+    await this.scheduler.finish();
+  }
+
+  /** Copies the data directory. Like every store, the copy does nothing until it is used. */
+  async copied(): Promise<BackedUpStore> {
+    const { machine } = await loadStore(this.#frozen());
+    const { target, clusterId } = this;
+    return new BackedUpStore(this.#settings, {
+      target,
+      machine,
+      clusterId,
+      origin: this.#origin,
+      log: this.#log,
+    });
   }
 
   /** Loads what a restore from the target would, without converting it for a new cluster. */
@@ -119,8 +144,7 @@ export class BackedUpStore {
     const loaded = await loadLatest({
       target: target.open(),
       key,
-      ...{ warn, ...options },
-      clock: target.clock,
+      ...{ warn, clock: target.clock, ...options },
     });
     const { machine } = await loadStore(loaded.state.snapshot(configuration));
     return { ...loaded, machine, revision: machine.revision };
@@ -130,14 +154,18 @@ export class BackedUpStore {
   async restored(options: Partial<LatestOptions> = {}): Promise<BackedUpStore> {
     const { state, origin } = await this.load(options);
     const raise = (revision: number) =>
-      restoredRevision(revision, origin, this.target.clock.wallMs());
+      restoredRevision(revision, origin, (options.clock ?? this.target.clock).wallMs());
     const stateMachine = new KvBackupTransform({ raise });
     const converted = restoreBackup(state.snapshot(configuration), {
       ...configuration,
       stateMachine,
     });
     const { machine } = await loadStore(converted);
-    return new BackedUpStore(this.#settings, { target: this.target, machine, origin });
+    return new BackedUpStore(this.#settings, {
+      target: this.target,
+      machine,
+      origin: { ...origin, firstRevision: machine.revision },
+    });
   }
 
   #append(payload: Entry["payload"]): void {
@@ -149,25 +177,37 @@ export class BackedUpStore {
     this.scheduler.applied({ index, ...this.#progress() });
   }
 
+  #wallMs(): number {
+    return this.target.clock.wallMs() + this.skewMs;
+  }
+
+  #frozen(): AsyncIterable<Uint8Array> {
+    const lastIncluded = { index: this.machine.lastApplied, term };
+    const meta = { createdAtMs: this.#wallMs(), authorId: nodeId(1), lastIncluded };
+    const frozen = this.machine.snapshot();
+    return snapshotPieces({ meta, configuration, stateMachine: { snapshot: () => frozen } });
+  }
+
   #progress() {
     return { revision: this.machine.revision, authRevision: this.machine.auth.revision };
   }
 
   #node(): BackedUpNode {
     const { clusterId, author, machine } = this;
+    const opening = { index: machine.lastApplied + 1, ...this.#progress() };
     return {
       ...{ clusterId, author, origin: this.#origin },
       authors: () => [author, "bbbbbbbb"],
+      place: async () => this.place,
+      opening: () => opening,
+      hasWrites: (after, upTo) => hasWrites(machine, after, upTo),
+      isDamaged: () => this.isDamaged,
       leads: () => this.leads,
       isAlone: () => true,
       catchUp: async () => this.#progress(),
       withSnapshot: (_, use) => {
         const { lastApplied: index, revision } = machine;
-        const createdAtMs = this.target.clock.wallMs();
-        const meta = { createdAtMs, authorId: nodeId(1), lastIncluded: { index, term } };
-        const frozen = machine.snapshot();
-        const state = { meta, configuration, stateMachine: { snapshot: () => frozen } };
-        const pieces = sealedBackup(snapshotPieces(state), undefined);
+        const [pieces, createdAtMs] = [sealedBackup(this.#frozen(), undefined), this.#wallMs()];
         return use({ pieces, bytes: machine.bytes, index, revision, createdAtMs });
       },
       lastApplied: () => machine.lastApplied,
@@ -180,9 +220,18 @@ export class BackedUpStore {
   }
 }
 
+/** Writes a key a second from now, and backs it up. */
+export async function wrote(store: BackedUpStore): Promise<BackedUpStore> {
+  store.target.nowMs += 1_000;
+  store.put();
+  await store.backUp();
+  return store;
+}
+
 interface Surroundings {
   readonly target?: MemoryTarget;
   readonly machine?: KvStateMachine;
   readonly clusterId?: string;
-  readonly origin?: StoreOrigin;
+  readonly origin?: StoreOrigin | undefined;
+  readonly log?: ReadonlyMap<number, Entry>;
 }

@@ -13,6 +13,7 @@ export class MemoryTarget {
   fault: TargetFault | undefined;
   /** Called before each read. */
   onRead: ((name: string) => Promise<void> | undefined) | undefined;
+  listedEntries = 0;
   readonly files = new Map<string, Buffer>();
   readonly calls: string[] = [];
 
@@ -31,9 +32,9 @@ export class MemoryTarget {
   }
 
   open(signal = new AbortController().signal): BackupTarget {
-    const call = (name: string): void => {
+    const call = (name: string, shown = name): void => {
       signal.throwIfAborted();
-      this.calls.push(name);
+      this.calls.push(shown);
       if (this.fault === name) throw new EngineError("STORAGE_IO_ERROR", `no ${name}`);
     };
     const read = async (name: string): Promise<Buffer> => {
@@ -45,12 +46,14 @@ export class MemoryTarget {
     };
     return {
       describe: (name) => name || "the target",
-      list: async () => {
+      list: async (after = "") => {
         call("list");
-        return [...this.files].map(([name, { length }]) => ({ name, bytes: length }));
+        const files = [...this.files].filter(([name]) => name > after);
+        this.listedEntries += files.length;
+        return files.map(([name, { length }]) => ({ name, bytes: length }));
       },
       write: async (name, pieces) => {
-        call("write");
+        call("write", /\.(snapshot|start|log)/.test(name) ? "write" : "record");
         const { fault } = this;
         if (fault === "hang") await abortable(new Promise(() => undefined), signal);
         const parts: Buffer[] = [];

@@ -1,6 +1,7 @@
 import type { Entry } from "@d-engine/core";
 import type { StoreOrigin } from "@d-engine/core/internal";
 import type { Progress } from "../format/backup-name.js";
+import type { AppliedState } from "./write-times.js";
 
 /** The node whose store is backed up. */
 export interface BackedUpNode {
@@ -8,6 +9,8 @@ export interface BackedUpNode {
   /** See `BackupFacts.author`. */
   readonly author: string;
   readonly origin: StoreOrigin | undefined;
+  /** Resolves to eight hex digits that differ in a copy of the directory, but not after a rename. */
+  place(): Promise<string>;
   /** Returns the authors of all current members. */
   authors(): readonly string[];
   /** Whether the node is the leader and ready to serve. */
@@ -16,6 +19,15 @@ export interface BackedUpNode {
   isAlone(): boolean;
   /** Resolves once every acknowledged write is applied, to the revisions at that point. */
   catchUp(signal: AbortSignal): Promise<Progress>;
+  /** Returns the state with which this leader's term began. Call it after `catchUp`. */
+  opening(): AppliedState;
+  /**
+   * Whether a revision in (`after`, `upTo`] may have changed what a restore brings back. Keys with
+   * a lease do not count, and neither does expiry.
+   */
+  hasWrites(after: number, upTo: number): boolean;
+  /** Whether the store has a damaged page, so that no full backup can be taken. */
+  isDamaged(): boolean;
   /** Takes a snapshot and calls `use` with it. */
   withSnapshot<T>(signal: AbortSignal, use: (snapshot: TakenSnapshot) => Promise<T>): Promise<T>;
   /** Returns the index of the last applied entry. */

@@ -38,7 +38,7 @@ describe("full backups", () => {
   it("waits for the first write to a new store", async () => {
     const world = newWorld(0);
     expect([await world.after(0), await world.after(5 * hour)]).toEqual(["list", ""]);
-    expect(await world.after(1, 1)).toBe("list write read");
+    expect(await world.after(1, 1)).toBe("list record write read");
   });
 
   it("continues the schedule after a restart, and makes up a missed backup at once", async () => {
@@ -71,13 +71,16 @@ describe("full backups", () => {
     expect(world.target.revisions).toEqual([2, 3]);
   });
 
-  it("neither deletes nor uploads again while a new backup cannot be read", async () => {
+  it("keeps to its schedule, and deletes nothing, while backups cannot be read", async () => {
     const world = await withTwoBackups();
     world.target.fault = "read";
-    expect(await world.after(hour, 1)).toBe("list write read");
-    expect(await world.after(5_000, 1)).toBe("list read");
+    expect(await world.after(hour, 1)).toBe("list write read list");
+    expect(await world.after(5_000, 1)).toBe("list read list");
+    expect(await world.after(hour)).toBe("list write read list");
+    expect(world.scheduler.report().failure).toContain("cannot be verified");
     world.target.fault = undefined;
-    expect(await world.after(10_000)).toBe("list read remove");
+    expect(await world.after(20_000)).toBe("list read remove remove");
+    expect(world.scheduler.report().failure).toBeUndefined();
   });
 
   it("keeps backing up if it may not delete", async () => {
@@ -89,19 +92,27 @@ describe("full backups", () => {
 
   it("deletes its fellow members' backups, and no others", async () => {
     const world = newWorld();
-    const facts = { ...world, atMs: 0, revision: 1, authRevision: 0, isEncrypted: false };
+    world.start();
+    const facts = {
+      ...world,
+      line: world.clusterId,
+      atMs: 0,
+      revision: 1,
+      authRevision: 0,
+      isEncrypted: false,
+    };
     const backupName = (given: typeof facts) => named(given, { kind: "backup" }).name;
     const others = [
-      backupName({ ...facts, clusterId: "other" }),
+      backupName({ ...facts, line: "other" }),
       backupName({ ...facts, author: "cccccccc" }),
-      backupName({ ...facts, revision: 99 }),
+      backupName({ ...facts, line: `${world.clusterId}_12345678`, revision: 99 }),
       `${backupName(facts)}.keep`,
     ];
     for (const name of [backupName({ ...facts, author: "bbbbbbbb" }), ...others]) {
       world.target.files.set(name, Buffer.of());
     }
     for (let count = 0; count < 3; count++) await world.after(hour, 1);
-    expect([...world.target.files.keys()].slice(0, -2)).toEqual(others);
+    expect([...world.target.files.keys()].slice(0, -3)).toEqual(others);
   });
 
   it.each([
@@ -134,7 +145,7 @@ describe("full backups", () => {
     const world = await withTwoBackups();
     world.target.fault = "hang";
     await world.after(hour, 1);
-    expect(await world.after(hour)).toBe("");
+    expect(await world.after(hour)).toBe("list");
     expect(world.scheduler.report().isOverdue).toBe(true);
     world.leads = false;
     expect([await world.after(1), await world.after(hour)]).toEqual(["", ""]);
@@ -154,7 +165,7 @@ describe("full backups", () => {
   it("takes a backup that is due when it closes, but does not wait for one that hangs", async () => {
     const world = newWorld();
     await world.scheduler.close(60_000);
-    expect(world.target.calls.splice(0)).toEqual(["list", "write", "read"]);
+    expect(world.target.calls.splice(0)).toEqual(["list", "record", "write", "read"]);
     expect(await world.after(hour, 1)).toBe("");
     world.target.fault = "hang";
     await world.start().close(1);

@@ -104,14 +104,14 @@ export class BackupScheduler {
     return true;
   }
 
-  /** See `ClusterAdmin.backUp`. Resolves to a revision that the target has. */
+  /** See `ClusterAdmin.backUp`. Resolves to a revision that can be restored. */
   async backUp(isFull: boolean, signal: AbortSignal): Promise<number> {
     const { node } = this.#setup;
     const tenure = this.#leading();
     if (tenure === undefined) throw new EngineError("NOT_LEADER", "only the leader takes backups");
     const { revision } = await node.catchUp(signal);
-    await tenure.backUp(isFull);
-    return revision;
+    // A series cannot be restored to a revision before its first backup.
+    return Math.max(revision, await tenure.backUp(isFull));
   }
 
   /**
@@ -146,7 +146,11 @@ export class BackupScheduler {
     }
     if (tenure !== undefined) this.#warnIfBehind(tenure);
     this.abort();
-    const running = [tenure?.upkeep.pending, tenure?.uploads?.flight.pending];
+    const running = [
+      tenure?.upkeep.pending,
+      tenure?.watch.pending,
+      tenure?.uploads?.flight.pending,
+    ];
     await this.#within(Promise.all(running), abortMsMax);
   }
 
@@ -172,7 +176,7 @@ export class BackupScheduler {
     if (tenure.continuous === undefined) return;
     this.#hasGivenUp = true;
     // The tenure has logged the failure, and `#warnIfBehind` says what is lost.
-    const uploaded = tenure.backUp(false).then(
+    const uploaded = tenure.flush().then(
       () => (this.#hasGivenUp = false),
       () => undefined,
     );
@@ -208,7 +212,7 @@ function counting(target: BackupTarget, counters: BackupCounters): BackupTarget 
   }
   return {
     describe: (name) => target.describe(name),
-    list: () => target.list(),
+    list: (after) => target.list(after),
     write: (name, pieces, bytes) => target.write(name, counted(pieces), bytes),
     read: (name) => target.read(name),
     remove: (name) => target.remove(name),

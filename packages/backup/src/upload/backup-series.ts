@@ -1,6 +1,5 @@
-import { type Clock, isEngineError, type Logger } from "@d-engine/core";
-import { ancestorsOf } from "../catalog/ancestry.js";
-import { readCatalog, StoredStore } from "../catalog/stored-store.js";
+import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
+import { StoredStore } from "../catalog/stored-store.js";
 import { verifySource } from "../format/backup-file.js";
 import type { BackupKey } from "../format/backup-key.js";
 import {
@@ -13,9 +12,10 @@ import {
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import { backupSource, writeObject } from "../targets/backup-source.js";
 import type { BackupTarget } from "../targets/backup-target.js";
-import { announceStore, type ListedStore, rivalsOf } from "./announce-store.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
 import type { ChainEnd, ContinuousBackup } from "./continuous-backup.js";
+import type { Listing, Listings } from "./listings.js";
+import type { OwnLine } from "./own-line.js";
 import { expiredObjects } from "./retention.js";
 import { findStartMistake } from "./start-mistakes.js";
 
@@ -25,9 +25,23 @@ export interface BackupSeriesSetup {
   readonly key: BackupKey;
   /** Absent if continuous backup is off. */
   readonly continuous: ContinuousBackup | undefined;
+  readonly line: OwnLine;
+  readonly listings: Listings;
   readonly clock: Pick<Clock, "wallMs">;
   readonly logger: Logger;
   readonly counters: BackupCounters;
+}
+
+interface ListedStore extends Listing {
+  readonly nowMs: number;
+}
+
+/** The target has the newest backup, but does not let it be read back. Uploads go on. */
+export class UnverifiedError extends EngineError {
+  constructor(cause: Error) {
+    const message = "the newest backup cannot be verified, so no older one is deleted";
+    super("STORAGE_IO_ERROR", `${message}: ${cause.message}`, { cause });
+  }
 }
 
 /** A backup that this process has begun to write. */
@@ -37,6 +51,8 @@ interface NewBackup {
   readonly index: number;
   readonly before: ChainEnd | undefined;
   readonly beganAtMs: number;
+  /** Whether it has been counted, and new pieces continue it. */
+  isInUse?: boolean;
 }
 
 /** A backup of this size is cheap enough to repeat after any change. */
@@ -52,6 +68,9 @@ export class BackupSeries {
   isOwed = false;
   /** Whether the last `update` could list the target, and so may have done costly work. */
   hasListed = false;
+  /** Unless this is set, a new store takes its first backup at its first write. */
+  savesEmptyStore = false;
+  newestRevision = 0;
   readonly #setup: BackupSeriesSetup;
   /** The last backup that this process has read back successfully. */
   #verified: string | undefined;
@@ -59,7 +78,6 @@ export class BackupSeries {
   #unverified: NewBackup | undefined;
   #currentAtMs: number | undefined;
   #hasCheckedStart = false;
-  #hasWarnedOfRivals = false;
 
   constructor(setup: BackupSeriesSetup) {
     this.#setup = setup;
@@ -76,24 +94,39 @@ export class BackupSeries {
     const listed = await this.#list(target, signal);
     const { state, nowMs } = listed;
     const newest = listed.store.backups.filter(this.#ownedIn(listed)).at(-1);
-    if (this.#unverified !== undefined && newest?.name === this.#unverified.backup.name) {
-      // Uploading again while backups cannot be read would fill the target.
-      return await this.#confirm(target, this.#unverified, listed, signal);
+    this.newestRevision = newest?.revision ?? 0;
+    const unverified =
+      newest?.name === this.#unverified?.backup.name ? this.#unverified : undefined;
+    // Its upload has succeeded although the response was lost.
+    if (unverified && !unverified.isInUse) {
+      const isOwed = this.isOwed && compareProgress(unverified.backup, state) < 0;
+      await this.#confirm(target, unverified, listed, signal, isOwed);
+      return isOwed ? await this.update(target, signal) : undefined;
     }
-    if (newest === undefined && state.revision + state.authRevision === 0) return;
+    if (newest === undefined && state.revision + state.authRevision === 0 && !this.savesEmptyStore)
+      return;
     if (newest === undefined || (continuous !== undefined && continuous.base === undefined)) {
       return await this.#save(target, listed, signal);
     }
-    if (!this.isOwed) {
+    const ageMs = Math.abs(nowMs - newest.atMs);
+    const isDue = this.isOwed || ageMs >= settings.backupIntervalMs;
+    if (!this.isOwed)
       this.#currentAtMs = Math.min(nowMs, Math.max(this.#currentAtMs ?? 0, newest.atMs));
-      if (Math.abs(nowMs - newest.atMs) < settings.backupIntervalMs) return;
-    }
-    if (!this.#mayPostpone(newest, nowMs) && !(await this.#canStandFor(target, newest, listed))) {
+    // A lifecycle rule would otherwise remove the only backup of a store that does not change.
+    const isAging = settings.backupsKept === 0 && ageMs >= postponedMsMax;
+    const isUnchanged = !isAging && compareProgress(newest, state) === 0;
+    const mayWait = !isDue || this.#mayPostpone(newest, nowMs);
+    if (unverified && (mayWait || isUnchanged))
+      return await this.#confirm(target, unverified, listed, signal);
+    if (!isDue) return;
+    if (!mayWait && !(isUnchanged && (await this.#isReadable(target, newest)))) {
       signal.throwIfAborted();
       return await this.#save(target, listed, signal);
     }
     counters.unchanged++;
-    await this.#finish(target, listed, nowMs, signal);
+    this.isOwed = false;
+    this.#currentAtMs = nowMs;
+    if (newest.name === this.#verified) await this.#expire(target, listed, signal);
   }
 
   /** Merges small pieces. Deleting the merged ones comes last, so the series is always whole. */
@@ -106,46 +139,26 @@ export class BackupSeries {
   }
 
   async #list(target: BackupTarget, signal: AbortSignal): Promise<ListedStore> {
-    const { node, continuous, clock, key, logger } = this.#setup;
-    const before = continuous?.end;
+    const { node, continuous, line, listings, clock, key, logger } = this.#setup;
     this.hasListed = false;
-    const catalog = await readCatalog(target);
+    const listed = { ...(await listings.list(target, signal)), nowMs: Math.floor(clock.wallMs()) };
     this.hasListed = true;
-    const nowMs = Math.floor(clock.wallMs());
-    const state = await node.catchUp(signal);
-    const found = catalog.get(node.clusterId) ?? new StoredStore(node.clusterId, []);
+    const { catalog, store } = listed;
     if (!this.#hasCheckedStart) {
       // This comes first, because without a logger only the first warning is shown.
-      const mistake = await findStartMistake(target, catalog, node, key);
+      const mistake = await findStartMistake(target, catalog, store, node, key);
       if (mistake !== undefined) logger.warn(mistake);
       this.#hasCheckedStart = true;
     }
-    await continuous?.resume(target, found, before);
-    const store = await announceStore(target, node, { catalog, store: found, state, nowMs });
-    const listed = { catalog, store, state, nowMs };
-    this.#warnOfRivals(target, listed);
-    return listed;
-  }
-
-  #warnOfRivals(target: BackupTarget, { store, catalog }: ListedStore): void {
-    // A store takes its parent's place only with its first backup.
-    if (this.#hasWarnedOfRivals || store.head === undefined) return;
-    const [rival] = rivalsOf(store, catalog);
-    if (rival === undefined) return;
-    this.#hasWarnedOfRivals = true;
-    const isCopy = ancestorsOf(store, catalog).includes(rival);
-    const [copy, original] = isCopy ? [store, rival] : [rival, store];
-    this.#setup.logger.warn(
-      `${target.describe("")} has backups of two running stores, so a restore now needs --cluster: ` +
-        `${copy.clusterId} was restored from ${original.clusterId}, and this store is ` +
-        `${isCopy ? "the copy" : "the original"}. Give one of the two its own backupTo`,
-    );
+    await continuous?.resume(target, store);
+    if (store.head === undefined) return listed;
+    await line.review(target, catalog);
+    return including(listed, await line.announce(target, store));
   }
 
   /**
-   * The cluster id alone does not prove ownership, because a cluster that is wiped and bootstrapped
-   * again has the same one. A higher revision comes from a copy of this directory, or from before it
-   * was set back.
+   * Before 0.5.0, one line could also hold a cluster that was wiped and bootstrapped again, or a
+   * copy of this directory.
    */
   #ownedIn({ store, state }: ListedStore): (object: Stored) => boolean {
     const { node, continuous } = this.#setup;
@@ -168,10 +181,10 @@ export class BackupSeries {
     return isRecent && newest.bytes > Math.max(smallBackupBytes, 2 * continuous.bytesSinceBase);
   }
 
-  /** Whether `backup` has the store's state, and can be restored with the current key. */
-  async #canStandFor(target: BackupTarget, backup: StoredBackup, { state }: ListedStore) {
+  /** Whether `backup` can be restored with the current key. */
+  async #isReadable(target: BackupTarget, backup: StoredBackup): Promise<boolean> {
     const { key, logger } = this.#setup;
-    if (compareProgress(backup, state) !== 0 || backup.isEncrypted !== key.isSet) return false;
+    if (backup.isEncrypted !== key.isSet) return false;
     try {
       // Its author may have been killed before it had verified it.
       if (backup.name !== this.#verified) await this.#verify(target, backup);
@@ -184,59 +197,92 @@ export class BackupSeries {
   }
 
   async #save(target: BackupTarget, listed: ListedStore, signal: AbortSignal): Promise<void> {
-    const { node, key, continuous } = this.#setup;
-    const { clusterId, author } = node;
+    const { node, key, continuous, line } = this.#setup;
+    const [{ store }, { author }] = [listed, node];
+    if (node.isDamaged()) {
+      const message = 'no full backup can be taken of a damaged store; see "d-engine status"';
+      throw new EngineError("DATA_CORRUPTION", message);
+    }
     this.isOwed = true;
     const before = continuous?.beforeBackup();
     await this.#cleanUp(signal, () =>
-      target.removeUnfinished((name) => this.#isAbandoned(parseName(name), before)),
+      target.removeUnfinished((name) => this.#isAbandoned(parseName(name), store, before)),
     );
+    const added: Stored[] = [];
     const made = await node.withSnapshot(signal, async (snapshot) => {
       const { index, revision, bytes, createdAtMs } = snapshot;
-      const facts = { ...listed.state, clusterId, author, revision, isEncrypted: key.isSet };
+      const facts = { ...listed.state, line: store.id, author, revision, isEncrypted: key.isSet };
       const atMs = Math.max(listed.nowMs, createdAtMs);
       const backup = named({ ...facts, atMs }, { kind: "backup" }, bytes);
       const begun = { backup, index, before, beganAtMs: listed.nowMs };
+      added.push(...(await line.announce(target, store, backup)), backup);
       this.#unverified = begun;
       await writeObject(target, backup, key, snapshot.pieces, bytes);
       return begun;
     });
-    const store = new StoredStore(clusterId, [...listed.store.objects, made.backup]);
-    await this.#confirm(target, made, { ...listed, store, state: made.backup }, signal);
+    await this.#confirm(target, made, { ...including(listed, added), state: made.backup }, signal);
   }
 
   /** Whether an unfinished upload is ours, and is not a piece that may be in flight. */
-  #isAbandoned(object: Stored | undefined, end: ChainEnd | undefined): boolean {
+  #isAbandoned(
+    object: Stored | undefined,
+    { id }: StoredStore,
+    end: ChainEnd | undefined,
+  ): boolean {
     const { node } = this.#setup;
-    if (object?.clusterId !== node.clusterId || !node.authors().includes(object.author))
-      return false;
+    if (object?.line !== id || !node.authors().includes(object.author)) return false;
     if (object.kind !== "piece" || object.series !== end?.chain.start.series) return true;
     return object.from.index < end.position.index;
   }
 
   /** Reads a new backup back, and only then deletes older ones. Deletes it if it is damaged. */
-  async #confirm(target: BackupTarget, made: NewBackup, listed: ListedStore, signal: AbortSignal) {
-    const { counters, logger, continuous } = this.#setup;
-    const { backup, index, before, beganAtMs } = made;
+  async #confirm(
+    target: BackupTarget,
+    made: NewBackup,
+    given: ListedStore,
+    signal: AbortSignal,
+    staysOwed = false,
+  ) {
+    const { counters, continuous, line } = this.#setup;
+    const { backup, index, before, beganAtMs, isInUse } = made;
+    const unreadable = await this.#readBack(target, backup, signal);
+    let listed = given;
+    made.isInUse = true;
+    this.isOwed = staysOwed;
+    this.newestRevision = backup.revision;
+    this.#currentAtMs = beganAtMs;
+    if (!isInUse) counters.saved++;
+    try {
+      const start = isInUse ? undefined : await continuous?.follow(target, backup, index, before);
+      if (start !== undefined) listed = including(listed, [start]);
+    } finally {
+      // Without retention, a target that is too slow for a series would fill up with backups.
+      if (unreadable === undefined) await this.#expire(target, listed, signal);
+    }
+    await line.review(target, listed.catalog);
+    if (unreadable !== undefined && !staysOwed) throw new UnverifiedError(unreadable);
+  }
+
+  /** Resolves to an error if the target has the backup, but refuses to send it. */
+  async #readBack(target: BackupTarget, backup: StoredBackup, signal: AbortSignal) {
+    const { logger, continuous } = this.#setup;
     try {
       const bytes = await this.#verify(target, backup);
       logger.info(`backup saved and verified: ${target.describe(backup.name)}, ${bytes} bytes`);
-    } catch (error) {
-      if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
       this.#unverified = undefined;
-      await this.#remove(target, [backup], signal);
-      throw error;
-    }
-    this.#unverified = undefined;
-    this.#currentAtMs = beganAtMs;
-    counters.saved++;
-    let { store } = listed;
-    try {
-      const start = await continuous?.follow(target, backup, index, before);
-      if (start !== undefined) store = new StoredStore(store.clusterId, [...store.objects, start]);
-    } finally {
-      // Without retention, a target that is too slow for a series would fill up with backups.
-      await this.#finish(target, { ...listed, store }, beganAtMs, signal);
+      return undefined;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (isEngineError(error, "DATA_CORRUPTION")) {
+        this.#unverified = undefined;
+        this.isOwed = true;
+        continuous?.discard(backup, error.message);
+        await this.#remove(target, [backup], signal);
+        throw error;
+      }
+      const entries = await target.list(backup.name.slice(0, -1));
+      if (!entries.some(({ name }) => name === backup.name)) throw error;
+      return error as Error;
     }
   }
 
@@ -246,13 +292,10 @@ export class BackupSeries {
     return bytes;
   }
 
-  /** Applies retention. The newest backup has been verified, and matched the store at `atMs`. */
-  async #finish(target: BackupTarget, listed: ListedStore, atMs: number, signal: AbortSignal) {
-    const { settings, continuous } = this.#setup;
-    this.isOwed = false;
-    this.#currentAtMs = atMs;
-    this.#warnOfRivals(target, listed);
-    if (settings.backupsKept === 0) return;
+  /** Applies retention. The newest backup has been verified. */
+  async #expire(target: BackupTarget, listed: ListedStore, signal: AbortSignal): Promise<void> {
+    const { node, settings, continuous } = this.#setup;
+    if (settings.backupsKept === 0 || node.isDamaged()) return;
     const [isOwn, base] = [this.#ownedIn(listed), continuous?.base];
     const expired = expiredObjects({ ...listed, isOwn, base, settings });
     await this.#remove(target, [...expired, ...(continuous?.unneeded(listed.store) ?? [])], signal);
@@ -277,4 +320,11 @@ export class BackupSeries {
       this.#setup.logger.warn(`cannot clean up old backups: ${(error as Error).message}`);
     }
   }
+}
+
+/** Adds the store's new objects to a listing. */
+function including(listed: ListedStore, added: readonly Stored[]): ListedStore {
+  if (added.length === 0) return listed;
+  const store = new StoredStore(listed.store.id, [...listed.store.objects, ...added]);
+  return { ...listed, store, catalog: new Map(listed.catalog).set(store.id, store) };
 }

@@ -4,8 +4,10 @@ import type { BackupKey } from "../format/backup-key.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import { BackupSeries } from "./backup-series.js";
+import { BackupSeries, UnverifiedError } from "./backup-series.js";
 import { ContinuousBackup } from "./continuous-backup.js";
+import { Listings } from "./listings.js";
+import { OwnLine } from "./own-line.js";
 import { PieceUploads, UPLOAD_RETRY_POLICY } from "./piece-uploads.js";
 import { SingleFlight } from "./single-flight.js";
 import type { WriteTimes } from "./write-times.js";
@@ -35,6 +37,10 @@ export class BackupTenure {
   readonly uploads: PieceUploads | undefined;
   /** Lists the target, takes a full backup if one is due, and merges pieces. */
   readonly upkeep = new SingleFlight(() => this.#attempt());
+  /** Only lists the target, so it need not wait for a full backup. */
+  readonly watch = new SingleFlight(() => this.#checkTarget());
+  readonly #line: OwnLine;
+  readonly #listings: Listings;
   readonly #setup: BackupTenureSetup;
   readonly #series: BackupSeries;
   readonly #ended = new AbortController();
@@ -44,19 +50,23 @@ export class BackupTenure {
   /** When the first attempt since the last success began. */
   #tryingSinceMs: number | undefined;
   #failure: Error | undefined;
+  #watchFailure: Error | undefined;
   #isOverdue = false;
   #isCheckAsked = false;
 
   constructor(setup: BackupTenureSetup) {
     const { backupIntervalMs, backupLagMs: lagMs } = setup.settings;
     const { signal } = this.#ended;
-    const openTarget = () => setup.openTarget(signal);
+    const openTarget = () => this.#openTarget();
     const continuous = lagMs === 0 ? undefined : new ContinuousBackup(setup);
     this.#setup = setup;
     this.continuous = continuous;
     this.uploads =
       continuous && new PieceUploads({ ...setup, continuous, lagMs, openTarget, signal });
-    this.#series = new BackupSeries({ ...setup, continuous });
+    const line = new OwnLine(setup);
+    this.#line = line;
+    this.#listings = new Listings({ ...setup, continuous, line });
+    this.#series = new BackupSeries({ ...setup, continuous, line, listings: this.#listings });
     const maxMs = Math.min(retryPolicy.maxMs, backupIntervalMs);
     this.#retries = new Backoff({ ...retryPolicy, maxMs });
     this.#dueAtMs = setup.clock.wallMs();
@@ -65,13 +75,15 @@ export class BackupTenure {
   report(): BackupReport {
     const lagMs = this.continuous?.lagMs;
     const hasPieces = lagMs !== undefined && this.continuous?.base !== undefined;
+    const { conflict } = this.#line;
     return {
       currentAtMs: hasPieces
         ? Math.floor(this.#setup.clock.wallMs() - lagMs)
         : this.#series.currentAtMs,
-      failure: (this.uploads?.failure ?? this.#failure)?.message,
+      failure: (this.uploads?.failure ?? this.#failure ?? this.#watchFailure)?.message,
       isOverdue: this.#isOverdue,
       ...(lagMs !== undefined && { lagMs }),
+      ...(conflict && { conflict }),
     };
   }
 
@@ -79,9 +91,10 @@ export class BackupTenure {
     const nowMs = this.#setup.clock.wallMs();
     this.#checkOverdue(nowMs);
     this.uploads?.tick();
-    if (this.upkeep.pending !== undefined) return;
     const mayMerge = this.#failure === undefined && this.continuous?.canMerge === true;
-    if (mayMerge || this.#isDue(nowMs)) void this.upkeep.run();
+    if (this.upkeep.pending === undefined && (mayMerge || this.#isDue(nowMs)))
+      void this.upkeep.run();
+    else if (this.watch.pending === undefined && this.#listings.isDue) void this.watch.run();
   }
 
   /** Makes the next run of `upkeep` list the target, and starts that run. */
@@ -90,24 +103,40 @@ export class BackupTenure {
     return this.upkeep.run();
   }
 
-  /** Resolves once the target has all that is applied. `isFull` asks for a full backup. */
-  async backUp(isFull: boolean): Promise<void> {
-    const { continuous, uploads } = this;
-    if (isFull || uploads === undefined) {
+  /**
+   * Like `flush`, even for an empty store. `isFull` asks for a full backup. Resolves to the revision
+   * of the newest full backup.
+   */
+  async backUp(isFull: boolean): Promise<number> {
+    this.#series.savesEmptyStore = true;
+    if (isFull || this.continuous === undefined) {
       await this.upkeep.pending;
       this.#series.isOwed = true;
       await this.#checked();
     }
-    // The first upload may find that the series is broken.
-    for (let round = 0; round < 2 && uploads !== undefined; round++) {
-      if (continuous?.base === undefined) await this.upkeep.pending;
-      if (continuous?.pending === undefined) return;
-      if (continuous.base === undefined) await this.#checked();
+    await this.flush();
+    return this.#series.newestRevision;
+  }
+
+  /** Resolves once a listing has shown that continuous backup has all that is applied. */
+  async flush(): Promise<void> {
+    const { continuous, uploads } = this;
+    if (continuous === undefined || uploads === undefined) return;
+    // The first round may find that the series is broken.
+    for (let round = 0; round < 2; round++) {
+      if (continuous.base === undefined) await this.upkeep.pending;
+      if (continuous.base === undefined) {
+        if (continuous.pending === undefined && !this.#series.savesEmptyStore) return;
+        await this.#checked();
+      }
+      // After a quiet time, a clone of this disk may have continued the series.
+      if (this.#listings.isDue) await this.watch.run();
       await uploads.flight.run();
       if (uploads.failure !== undefined) throw uploads.failure;
+      await this.watch.run();
+      if (this.#watchFailure !== undefined) throw this.#watchFailure;
       if (continuous.base !== undefined) return;
     }
-    if (uploads === undefined) return;
     throw new EngineError("STORAGE_IO_ERROR", "the backup target is too slow for the writes");
   }
 
@@ -118,7 +147,29 @@ export class BackupTenure {
 
   async #checked(): Promise<void> {
     await this.check();
-    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#failure !== undefined && !(this.#failure instanceof UnverifiedError))
+      throw this.#failure;
+  }
+
+  #openTarget(): BackupTarget {
+    const target = this.#setup.openTarget(this.#ended.signal);
+    const write: BackupTarget["write"] = (name, ...content) => {
+      this.#listings.uploading(name);
+      return target.write(name, ...content);
+    };
+    return { ...target, write };
+  }
+
+  async #checkTarget(): Promise<void> {
+    try {
+      await this.#listings.check(this.#openTarget());
+      this.#watchFailure = undefined;
+    } catch (error) {
+      const isNews = this.#watchFailure === undefined && !this.#ended.signal.aborted;
+      this.#watchFailure = error as Error;
+      if (isNews)
+        this.#setup.logger.error(`cannot check the backups: ${this.#watchFailure.message}`);
+    }
   }
 
   #isDue(nowMs: number): boolean {
@@ -126,21 +177,24 @@ export class BackupTenure {
     const { revision = 0, authRevision = 0 } = times.last ?? {};
     if (this.#dueAtMs === undefined) return revision + authRevision > 0;
     const isBroken = this.continuous !== undefined && this.continuous.base === undefined;
-    if (isBroken && this.#failure === undefined) return true;
+    if (isBroken && (this.#failure === undefined || this.#failure instanceof UnverifiedError))
+      return true;
     const waitMs = this.#dueAtMs - nowMs;
     // A wait of more than one interval means that the clock has been set back.
     return waitMs <= 0 || waitMs > settings.backupIntervalMs;
   }
 
   async #attempt(): Promise<void> {
-    const { openTarget, settings, clock, logger } = this.#setup;
+    const { settings, clock, logger } = this.#setup;
     const { signal } = this.#ended;
     const nowMs = clock.wallMs();
     const isDue = this.#isCheckAsked || this.#isDue(nowMs);
     this.#isCheckAsked = false;
     this.#tryingSinceMs ??= nowMs;
     try {
-      const target = openTarget(signal);
+      const target = this.#openTarget();
+      // Pieces go on while full backups fail, and must not pile up.
+      if (this.#failure !== undefined) await this.#series.merge(target, signal);
       if (isDue) await this.#series.update(target, signal);
       await this.#series.merge(target, signal);
     } catch (error) {
@@ -151,6 +205,7 @@ export class BackupTenure {
     this.#dueAtMs = currentAtMs && currentAtMs + settings.backupIntervalMs;
     this.#tryingSinceMs = undefined;
     this.#failure = undefined;
+    if (isDue) this.#watchFailure = undefined;
     this.#isOverdue = false;
     this.#retries.reset();
   }

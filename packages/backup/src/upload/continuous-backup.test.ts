@@ -65,7 +65,7 @@ describe("continuous backup", () => {
     await store.after(1_000, 2);
     store.author = "bbbbbbbb";
     expect(store.start().report().lagMs).toBeUndefined();
-    expect([await store.after(500), await store.after(0)]).toEqual(["list read", "write"]);
+    expect([await store.after(500), await store.after(0)]).toEqual(["list record", "write"]);
     expect([store.target.revisions, await spansOf(store)]).toEqual([[1], ["1-4"]]);
   });
 
@@ -176,12 +176,65 @@ describe("continuous backup", () => {
     expect((await store.load({ until: { kind: "revision", revision: 100 } })).revision).toBe(100);
   });
 
-  it("takes a full backup if it finds a damaged piece while it merges", async () => {
+  it("merges from memory, which replaces a damaged piece", async () => {
     const store = await withPieces(15);
     store.target.files.get(store.target.objects("piece")[3]!.name)![9]! ^= 1;
     await store.after(0, 1);
-    for (let count = 0; count < 3; count++) await store.after(5_000);
-    expect([store.target.revisions, (await store.load()).revision]).toEqual([[1, 17], 17]);
+    await store.after(5_000);
+    expect(await store.after(0)).toBe(`write${" remove".repeat(16)}`);
+    expect([store.target.revisions, (await store.load()).revision]).toEqual([[1], 17]);
+  });
+
+  it("holds at most 8 MiB of pieces for merging", async () => {
+    const store = await withPieces(16);
+    for (let count = 0; count < 9; count++) {
+      store.put("large", Buffer.alloc(1_000_000));
+      await store.backUp();
+    }
+    expect(await store.after(0)).toBe("");
+  });
+
+  it("uploads all pieces of a burst before backUp resolves", async () => {
+    const store = await withPieces(0);
+    for (let count = 0; count < 10; count++) store.put("large", Buffer.alloc(1 << 20));
+    expect(await store.backUp()).toBe(11);
+    expect([store.target.objects("piece").length, (await store.load()).revision]).toEqual([3, 11]);
+  });
+
+  it.each([{}, { backupKey }, { backupLagMs: 0 }])(
+    "goes on while downloads fail, with %o",
+    async (settings) => {
+      const store = new BackedUpStore(settings);
+      store.target.fault = "read";
+      for (let count = 0; count < 4; count++) {
+        if (count === 2) store.start();
+        store.put();
+        await store.backUp();
+      }
+      store.target.fault = undefined;
+      expect((await store.load()).revision).toBe(4);
+    },
+  );
+
+  it("replaces a backup that turns out to be damaged once it can be read", async () => {
+    const store = new BackedUpStore();
+    store.target.fault = "read";
+    await store.after(0, 1);
+    store.target.files.get(store.target.objects("backup")[0]!.name)![50]! ^= 1;
+    store.target.fault = "remove";
+    await store.after(5_000, 1);
+    await store.backUp();
+    expect((await store.load()).backup.revision).toBe(2);
+  });
+
+  it("goes on, and deletes no backup, while the store is damaged", async () => {
+    const store = await withPieces(0, { backupsKept: 1 });
+    store.isDamaged = true;
+    for (let count = 0; count < 40; count++) await store.after(hour, 1);
+    expect(await store.backUp()).toBe(41);
+    expect(store.scheduler.report().failure).toContain("damaged store");
+    expect(await spansOf(store)).toEqual(["1-41"]);
+    expect(store.scheduler.counters.piecesMerged).toBeGreaterThan(0);
   });
 
   it("keeps the pieces after the newest backups, and deletes the others", async () => {
@@ -213,6 +266,51 @@ describe("continuous backup", () => {
       expect(store.target.revisions).toEqual([1, 2]);
     },
   );
+});
+
+describe("the revision of backUp", () => {
+  const restores = async (store: BackedUpStore, revision: number) =>
+    expect((await store.load({ until: { kind: "revision", revision } })).revision).toBe(revision);
+
+  it.each([10_000, 0])(
+    "can be restored if writes overtake it, with a lag of %i",
+    async (backupLagMs) => {
+      const store = new BackedUpStore({ backupLagMs });
+      store.put();
+      const saving = store.backUp();
+      store.put();
+      await restores(store, await saving);
+    },
+  );
+
+  it("can be restored if the store is empty", async () => {
+    const store = new BackedUpStore();
+    await restores(store, await store.backUp());
+  });
+
+  it.each(["backup", "start", "piece", "home"] as const)(
+    "can be restored after the loss of a %s",
+    async (kind) => {
+      for (const writes of [0, 1]) {
+        const store = await withPieces(2);
+        store.target.files.delete(store.target.objects(kind)[0]!.name);
+        if (writes > 0) store.put();
+        await restores(store, await store.backUp());
+      }
+    },
+  );
+
+  it("costs a listing of only the newest objects of a large target", async () => {
+    const store = await withPieces(0, { backupsKept: 0 });
+    const { target } = store;
+    for (let count = 0; count < 1_001; count++) target.files.set(`d-engine-1${count}`, Buffer.of());
+    await store.backUp();
+    target.listedEntries = 0;
+    await store.backUp();
+    expect(target.listedEntries).toBeLessThan(5);
+    target.files.delete(target.objects("backup")[0]!.name);
+    await restores(store, await store.backUp());
+  });
 });
 
 describe("a stop", () => {

@@ -36,26 +36,32 @@ interface Chain {
 export interface ChainEnd {
   readonly chain: Chain;
   readonly position: LogPosition;
+  /** The objects that a restore to this end needs. */
+  readonly names: readonly string[];
 }
 
 /** This many pieces of one level are merged into one of the next. */
 const mergedPieces = 16;
+/** Pieces are merged from memory, because a target may refuse downloads or charge for them. */
+const heldBytesMax = 2 * PIECE_BYTES_MAX;
 /** How many series a new leader tries to continue. There are several only if stores share an id. */
 const seriesTriedMax = 3;
 
 /**
- * Uploads the applied log in pieces (rule: continuous-backup). `upload` may run beside the other
- * methods, but those must run one at a time.
+ * Uploads the applied log in pieces (rule: continuous-backup). `upload` and `check` may run beside
+ * the other methods, but those must run one at a time.
  */
 export class ContinuousBackup {
+  /** A backup that must not be continued. Deleting it may have failed. */
+  #damaged: string | undefined;
   readonly #setup: ContinuousBackupSetup;
   #chain: Chain | undefined;
   /** The state that the target is known to have, even if the series cannot be continued. */
   #saved: (AppliedState & { readonly atMs: number }) | undefined;
   /** The entry from which on the log is needed while there is no chain. */
   #neededFrom: number | undefined = 0;
-  /** A series in which this process has found a damaged piece. */
-  #damaged: string | undefined;
+  /** The newest pieces that this process has uploaded. Only these are merged. */
+  readonly #bodies = new Map<StoredPiece, Uint8Array>();
   /** Whether the target has ever lost an object. It may then lack writes of any age. */
   #hasLostData = false;
 
@@ -74,7 +80,7 @@ export class ContinuousBackup {
 
   get end(): ChainEnd | undefined {
     const chain = this.#chain;
-    return chain && { chain, position: endOf(chain) };
+    return chain && { chain, position: endOf(chain), names: namesOf(chain) };
   }
 
   /** The first entry that the log must keep. The next leader checks the last uploaded one. */
@@ -98,40 +104,40 @@ export class ContinuousBackup {
     return lagMs !== undefined && lagMs > 0 ? lagMs : undefined;
   }
 
-  /**
-   * Checks the chain against a listing, or finds one that this node's log continues. `before` is
-   * `end` from before the listing began.
-   */
-  async resume(target: BackupTarget, store: StoredStore, before: ChainEnd | undefined) {
-    if (before !== undefined) {
-      const { chain, position } = before;
-      const has = ({ name }: Stored) => store.objects.some((one) => one.name === name);
-      const listed = [chain.base, chain.start].every(has)
-        ? store.piecesBetween(chain.start, position)
-        : undefined;
-      const newer = chain.pieces.filter(({ from }) => from.index >= position.index);
-      if (listed !== undefined) chain.pieces = [...listed, ...newer];
-      else this.#distrust(`${target.describe("")} has lost a backup or piece`);
-    }
-    if (this.#chain === undefined) await this.#findChain(target, store);
+  /** Ends the series if a listing lacks a part of it. `before` is `end` from before the listing. */
+  check(target: BackupTarget, store: StoredStore, before: ChainEnd | undefined): void {
+    if (before === undefined || before.chain !== this.#chain) return;
+    const { chain, position, names } = before;
+    const [listed, needed] = [
+      new Set(store.objects.map(({ name }) => name)),
+      new Set(namesOf(chain)),
+    ];
+    if (names.every((name) => listed.has(name) || !needed.has(name))) return;
+    // The previous leader may have merged pieces after this one took over.
+    const hasBase = listed.has(chain.base.name) && listed.has(chain.start.name);
+    if (hasBase && store.piecesBetween(chain.start, position) !== undefined) return;
+    this.distrust(`${target.describe("")} has lost a backup or piece`);
   }
 
-  async #findChain(target: BackupTarget, store: StoredStore): Promise<void> {
+  /** Looks for a series that this node's log continues, unless it has one. */
+  async resume(target: BackupTarget, store: StoredStore): Promise<void> {
+    if (this.#chain !== undefined) return;
     const { node, key, logger } = this.#setup;
     const tried = new Set<string>();
     for (const base of [...store.backups].reverse()) {
       const start = store.startOf(base);
       if (start === undefined || tried.has(start.series) || tried.size === seriesTriedMax) continue;
       tried.add(start.series);
-      if (start.series === this.#damaged || start.isEncrypted !== key.isSet) continue;
+      if (base.name === this.#damaged || start.isEncrypted !== key.isSet) continue;
       const chain = { base, start, pieces: store.piecesAfter(base) };
       const end = endOf(chain);
       if ((await positionAt(node, end.index))?.tag !== end.tag) continue;
       try {
-        await readPiece(target, start, key);
+        // Only a download shows that the key is still the same.
+        if (key.isSet) await readPiece(target, start, key);
         return this.#adopt(chain);
       } catch (error) {
-        if (!isUnusable(error)) throw error;
+        if (!isEngineError(error) || error.code === "CLOSED") throw error;
         logger.warn(`taking a new backup, because ${error.message}`);
       }
     }
@@ -147,7 +153,7 @@ export class ContinuousBackup {
     return this.end;
   }
 
-  /** Makes new pieces continue `base`, a verified backup of the log up to the entry `index`. */
+  /** Makes new pieces continue `base`, a backup of the log up to the entry `index`. */
   async follow(target: BackupTarget, base: StoredBackup, index: number, before?: ChainEnd) {
     const { node, key } = this.#setup;
     const kept = before?.chain === this.#chain ? before : undefined;
@@ -180,36 +186,34 @@ export class ContinuousBackup {
       if (chain !== this.#chain) return;
       if (cut === undefined) return this.#lose(`the log no longer has entry ${from.index + 1}`);
       const { body, to, reached = saved } = cut;
-      const ending = { kind: "piece", series: chain.start.series, from, to, level: 0 } as const;
+      const isTransient =
+        reached.index === to.index &&
+        reached.authRevision === saved.authRevision &&
+        !node.hasWrites(saved.revision, reached.revision);
+      const { series } = chain.start;
+      const ending = { kind: "piece", series, from, to, level: 0, isTransient } as const;
       const facts = { ...chain.start, ...reached, author: node.author };
       const piece = named(facts, ending, body.length);
       await writePiece(target, piece, key, body);
       counters.piecesSaved++;
       chain.pieces.push(piece);
+      this.#hold(piece, body);
       if (chain === this.#chain) this.#reach(piece, to.index);
     }
   }
 
   /** Whether `merge` has something to do. */
   get canMerge(): boolean {
-    return mergeable(this.#chain?.pieces ?? []) !== undefined;
+    return mergeable(this.#chain?.pieces ?? [], this.#bodies) !== undefined;
   }
 
   /** Replaces one run of small pieces with a single piece, and resolves to the replaced ones. */
   async merge(target: BackupTarget): Promise<readonly StoredPiece[]> {
     const { node, key, counters } = this.#setup;
     const chain = this.#chain;
-    const run = chain && mergeable(chain.pieces);
+    const run = chain && mergeable(chain.pieces, this.#bodies);
     if (chain === undefined || run === undefined) return [];
-    const bodies: Uint8Array[] = [];
-    try {
-      for (const piece of run) bodies.push(await readPiece(target, piece, key));
-    } catch (error) {
-      if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
-      this.#damaged = chain.start.series;
-      this.#distrust(error.message);
-      return [];
-    }
+    const bodies = run.map((piece) => this.#bodies.get(piece)!);
     const [body, { from, level }, last] = [Buffer.concat(bodies), run[0]!, run.at(-1)!];
     const ending = {
       kind: "piece",
@@ -217,11 +221,13 @@ export class ContinuousBackup {
       from,
       to: last.to,
       level: level + 1,
+      isTransient: last.isTransient,
     } as const;
     const merged = named({ ...last, author: node.author }, ending, body.length);
     await writePiece(target, merged, key, body);
     counters.piecesMerged++;
     chain.pieces.splice(chain.pieces.indexOf(run[0]!), run.length, merged);
+    this.#hold(merged, body);
     return run;
   }
 
@@ -230,7 +236,8 @@ export class ContinuousBackup {
     const chain = this.#chain;
     if (chain === undefined) return [];
     const { series, position } = chain.start;
-    const used = new Set(chain.pieces.map(({ name }) => name));
+    const listed = store.piecesAfter(chain.base);
+    const used = new Set([...chain.pieces, ...listed].map(({ name }) => name));
     return store.pieces.filter(
       ({ name, from, to, ...piece }) =>
         piece.series === series &&
@@ -238,6 +245,17 @@ export class ContinuousBackup {
         to.index < endOf(chain).index &&
         !used.has(name),
     );
+  }
+
+  #hold(piece: StoredPiece, body: Uint8Array): void {
+    // The copy drops the buffer's spare room. A large piece is not worth merging.
+    if (body.length <= PIECE_BYTES_MAX / 4) this.#bodies.set(piece, new Uint8Array(body));
+    const needed = new Set(this.#chain?.pieces);
+    let bytes = 0;
+    for (const held of [...this.#bodies.keys()].reverse()) {
+      if (needed.has(held)) bytes += held.bytes;
+      if (!needed.has(held) || bytes > heldBytesMax) this.#bodies.delete(held);
+    }
   }
 
   #adopt(chain: Chain): void {
@@ -250,8 +268,14 @@ export class ContinuousBackup {
     this.#setup.times.forgetBefore(index);
   }
 
-  /** Like `#lose`, if the target no longer has what was uploaded. */
-  #distrust(reason: string): void {
+  /** Stops relying on a backup that has turned out to be damaged. */
+  discard({ name }: StoredBackup, reason: string): void {
+    this.#damaged = name;
+    if (name === this.base?.name) this.distrust(reason);
+  }
+
+  /** Ends the series, because the target no longer has what was uploaded. */
+  distrust(reason: string): void {
     this.#saved = undefined;
     this.#hasLostData = true;
     this.#lose(reason);
@@ -274,19 +298,29 @@ function endOf({ start, pieces }: Chain): LogPosition {
   return pieces.at(-1)?.to ?? start.position;
 }
 
-/** Whether an object is damaged, gone or encrypted with another key, rather than out of reach. */
-function isUnusable(error: unknown): error is EngineError {
-  return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "INVALID_REQUEST");
+function namesOf({ base, start, pieces }: Chain): string[] {
+  return [base, start, ...pieces].map(({ name }) => name);
 }
 
-/** Returns the first run of pieces of one level that fits into one piece. */
-function mergeable(pieces: readonly StoredPiece[]): StoredPiece[] | undefined {
+/** Returns the first run of held pieces of one level that fits into one piece. */
+function mergeable(
+  pieces: readonly StoredPiece[],
+  held: ReadonlyMap<StoredPiece, unknown>,
+): StoredPiece[] | undefined {
   let [first, bytes] = [0, 0];
   for (const [at, piece] of pieces.entries()) {
+    if (!held.has(piece)) {
+      [first, bytes] = [at + 1, 0];
+      continue;
+    }
     if (piece.level !== pieces[first]!.level) [first, bytes] = [at, 0];
     bytes += piece.bytes;
     while (bytes > PIECE_BYTES_MAX && first < at) bytes -= pieces[first++]!.bytes;
-    if (at + 1 - first === mergedPieces) return pieces.slice(first, at + 1);
+    if (at + 1 - first < mergedPieces) continue;
+    if (!piece.isTransient) return pieces.slice(first, at + 1);
+    // Merging transient pieces into earlier writes would make those writes look newer.
+    const run = pieces.slice(at + 1 - mergedPieces, at + 1);
+    if (run.every(({ isTransient }) => isTransient)) return run;
   }
   return undefined;
 }

@@ -1,9 +1,16 @@
-import { ancestorsOf } from "../catalog/ancestry.js";
+import { crc32 } from "node:zlib";
 import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import { isDescent, isWhole, Succession } from "../catalog/succession.js";
 import { type Stored, type StoredBackup, stemOf } from "../format/backup-name.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 
 const dayMs = 86_400_000;
+/** Every running store lists its target this often, and so notices a store that takes its place. */
+export const LISTING_MS_MAX = 3_600_000;
+/** For this long after another line has taken its place, a store may be running without saying so. */
+const noticeMs = 3 * LISTING_MS_MAX;
+/** A store that has said so counts as running for this long. */
+export const ALIVE_MS = 2 * dayMs;
 
 export interface RetentionSetup {
   readonly catalog: Catalog;
@@ -16,51 +23,137 @@ export interface RetentionSetup {
   readonly nowMs: number;
 }
 
+/** The names of the backups to keep, and of those whose later pieces are kept too. */
+interface Kept {
+  readonly kept: ReadonlySet<string>;
+  readonly continued: ReadonlySet<string>;
+}
+
+/** Returns eight hex digits that differ if the settings of retention differ. */
+export function policyOf(settings: ResolvedBackupSettings): string {
+  const { backupsKept, backupDaysKept, backupIntervalMs } = settings;
+  return crc32(`${backupsKept} ${backupDaysKept} ${backupIntervalMs}`)
+    .toString(16)
+    .padStart(8, "0");
+}
+
 /**
- * Returns the objects of a store and its ancestors that retention no longer keeps, in the order in
- * which to delete them. Backups are ordered by revision, and only days that have one count, so no
- * backup expires merely because time passes or a clock was wrong. `backupsKept` must not be 0.
+ * Returns the objects of a line and of the lines before it that are no longer kept, in the order in
+ * which to delete them (rule: backup-retention). `backupsKept` must not be 0.
  */
 export function expiredObjects(setup: RetentionSetup): Stored[] {
-  const { store, isOwn, settings } = setup;
-  const ancestors = retiredAncestors(setup).reverse();
-  const inherited = ancestors.flatMap(({ backups }) => backups);
-  const backups = [...inherited, ...store.backups.filter(isOwn)];
-  const newest = [...backups.slice(-settings.backupsKept), setup.base, parentsLast(setup)];
-  const continued = new Set(newest.flatMap((one) => one?.name ?? []));
-  const kept = new Set(lastOfDays(backups, settings.backupDaysKept).map(({ name }) => name));
-  for (const name of continued) kept.add(name);
-  const expired: Stored[] = [];
-  let hasOlderData = false;
-  for (const ancestor of ancestors) {
-    // An origin is the only link to the stores before it.
-    hasOlderData ||= ancestor.backups.some(({ name }) => kept.has(name));
-    expired.push(...(hasOlderData ? expiredData(ancestor, kept, continued) : ancestor.objects));
-  }
-  return [...expired, ...expiredData(store, kept, continued).filter(isOwn)];
+  const { store, isOwn } = setup;
+  const homes = [...new Map(store.homes.map((home) => [home.author, home])).values()];
+  const outdated = store.objects.filter((one) =>
+    one.kind === "home" ? !homes.includes(one) : one.kind === "alive" && one !== store.alive,
+  );
+  const own = expiredData(store, keptOf([store], setup)).filter(isOwn);
+  return [...expiredOfEarlierLines(setup), ...own, ...outdated];
 }
 
-/** Stops at an ancestor that has run since its child was restored: that one keeps its own backups. */
-function retiredAncestors({ store, catalog }: RetentionSetup): StoredStore[] {
-  const ancestors = ancestorsOf(store, catalog);
-  const end = ancestors.findIndex((ancestor, at) => {
-    const child = ancestors[at - 1] ?? store;
-    return ancestor.activeAtMs > child.origin!.restoredAtMs;
+function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
+  const { catalog, nowMs } = setup;
+  const succession = new Succession(catalog);
+  const { lineage, retired, keeper } = retiredLines(succession, setup);
+  const kept = keptOf([...retired, keeper], setup);
+  const beside = [...catalog.values()].filter((line) => line.head && !lineage.has(line));
+  // Links must stay as long as they show that some line has been succeeded.
+  const pinned = new Set(beside.flatMap((line) => succession.lineage(line, () => true)));
+  const gone = new Set<StoredStore>();
+  const isGone = (line: StoredStore) =>
+    gone.has(line) || (line.objects.length === 0 && !pinned.has(line));
+  const expired = retired.flatMap((line) => {
+    if (line.backups.some(({ name }) => kept.kept.has(name))) return expiredData(line, kept);
+    if (!pinned.has(line) && succession.edgesOf(line).every(({ to }) => isGone(to))) gone.add(line);
+    const linking = line.links.length > 0 ? "link" : "origin";
+    return dataFirst(line).filter(({ kind }) => kind !== linking || gone.has(line));
   });
-  return end === -1 ? ancestors : ancestors.slice(0, end);
+  const linked = new Set(
+    [...catalog.values()].flatMap(({ links }) => links.map(({ other }) => other)),
+  );
+  const isExpiredCopy = (line: StoredStore): boolean => {
+    const [edge, another] = succession.edgesOf(line);
+    if (line.hasWrites || another || linked.has(line.id) || isAlive(line, nowMs)) return false;
+    return (
+      edge?.relation === "continues" &&
+      edge.to.head === undefined &&
+      retired.includes(edge.to) &&
+      !succession.current.includes(line)
+    );
+  };
+  return [...expired, ...beside.filter(isExpiredCopy).flatMap(dataFirst)];
 }
 
-/** An idle parent may still be running. It needs one interval to notice its child and say so. */
-function parentsLast({
-  store,
-  catalog,
-  settings,
-  nowMs,
-}: RetentionSetup): StoredBackup | undefined {
-  const { origin } = store;
-  if (origin === undefined) return undefined;
-  const isNew = Math.abs(nowMs - origin.atMs) < 2 * settings.backupIntervalMs;
-  return isNew ? catalog.get(origin.parent ?? "")?.backups.at(-1) : undefined;
+/**
+ * Returns the earlier lines whose stores have stopped, oldest first. `keeper` is the line after
+ * them. It may still be running, so only what it would delete itself may be deleted.
+ */
+function retiredLines(succession: Succession, { store, settings, nowMs }: RetentionSetup) {
+  const lines = succession.lineage(store, (edge) => isDescent(edge) && isWhole(edge));
+  const recent = recentLines(lines, nowMs);
+  const mayRun = lines.filter((line, at) => at < recent || isAlive(line, nowMs));
+  const keeper = mayRun.at(-1)!;
+  const hasRival = succession.current.some(
+    (line) => !succession.areEqual(line, store) && succession.areRelated(line, store),
+  );
+  const isAgreed = mayRun.every(({ homes }) => homes.at(-1)?.policy === policyOf(settings));
+  const retired = isAgreed && !hasRival ? lines.slice(lines.indexOf(keeper) + 1).reverse() : [];
+  return { lineage: new Set(lines), retired, keeper };
+}
+
+/**
+ * Returns how many of `lines`, latest first, have had too little time to notice their successor.
+ * Two lines may have different clocks, so the time between them counts only up to a limit.
+ */
+function recentLines(lines: readonly StoredStore[], nowMs: number): number {
+  let [elapsedMs, laterMs] = [0, nowMs];
+  for (const [at, { links, origin, head }] of lines.entries()) {
+    if (elapsedMs >= noticeMs) return at;
+    const beganMs = (origin ?? links[0] ?? head)?.atMs ?? laterMs;
+    const endedMs = at === 0 ? nowMs : (head?.atMs ?? beganMs);
+    elapsedMs +=
+      Math.abs(endedMs - beganMs) + Math.min(Math.max(0, laterMs - endedMs), noticeMs / 8);
+    laterMs = beganMs;
+  }
+  return lines.length;
+}
+
+/** Version 0.4.0, whose lines have no home, says only once that it runs. */
+function isAlive({ alive, homes }: StoredStore, nowMs: number): boolean {
+  return alive !== undefined && (homes.length === 0 || nowMs - alive.atMs < ALIVE_MS);
+}
+
+/** Data that has lost its records would look like that of another store. */
+function dataFirst({ objects, backups, pieces }: StoredStore): Stored[] {
+  return [...new Set([...backups, ...pieces, ...objects])];
+}
+
+/**
+ * Keeps the history of the last `backupsKept` intervals, however many backups they have. Only
+ * intervals and days with a backup count, so none expires merely because a clock jumps.
+ */
+function keptOf(
+  lines: readonly StoredStore[],
+  { store, isOwn, base, settings }: RetentionSetup,
+): Kept {
+  const { backupsKept, backupDaysKept, backupIntervalMs } = settings;
+  const backups = lines.flatMap((line) =>
+    line === store ? line.backups.filter(isOwn) : line.backups,
+  );
+  const byId = new Map(lines.map((line) => [line.id, line]));
+  const intervals = new Set<number>();
+  // Pieces lead from the first backup of an interval to all later ones of its series.
+  const firsts = new Map<string, StoredBackup>();
+  for (const backup of [...backups].reverse()) {
+    const interval = Math.floor(backup.atMs / backupIntervalMs);
+    if (intervals.add(interval).size > backupsKept) break;
+    const series = byId.get(backup.line)!.startOf(backup)?.series ?? backup.line;
+    firsts.set(`${interval} ${series}`, backup);
+  }
+  const newest = [...firsts.values(), ...backups.slice(-backupsKept), base];
+  const continued = new Set(newest.flatMap((one) => one?.name ?? []));
+  const daily = lastOfDays(backups, backupDaysKept).map(({ name }) => name);
+  return { kept: new Set([...continued, ...daily]), continued };
 }
 
 function lastOfDays(backups: readonly StoredBackup[], days: number): StoredBackup[] {
@@ -72,12 +165,7 @@ function lastOfDays(backups: readonly StoredBackup[], days: number): StoredBacku
   return [...last.values()];
 }
 
-/** Keeps the backups named in `kept`, and the pieces after those named in `continued`. */
-function expiredData(
-  store: StoredStore,
-  kept: ReadonlySet<string>,
-  continued: ReadonlySet<string>,
-): Stored[] {
+function expiredData(store: StoredStore, { kept, continued }: Kept): Stored[] {
   const keptFrom = new Map<string, number>();
   for (const backup of store.backups) {
     const start = continued.has(backup.name) ? store.startOf(backup) : undefined;
@@ -86,9 +174,9 @@ function expiredData(
     keptFrom.set(series, Math.min(position.index, keptFrom.get(series) ?? position.index));
   }
   const keptStems = new Set(store.backups.filter(({ name }) => kept.has(name)).map(stemOf));
-  return store.objects.filter((one) => {
+  return dataFirst(store).filter((one) => {
     if (one.kind === "backup") return !kept.has(one.name);
-    if (one.kind === "start") return !keptStems.has(stemOf(one));
+    if (one.kind === "start" || one.kind === "quiet") return !keptStems.has(stemOf(one));
     return one.kind === "piece" && one.from.index < (keptFrom.get(one.series) ?? Infinity);
   });
 }

@@ -1,14 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { BackedUpStore } from "../testing/backed-up-store.js";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
 
 const backupKey = "a secret of enough length";
-
-async function wrote(store: BackedUpStore): Promise<BackedUpStore> {
-  store.target.nowMs += 1_000;
-  store.put();
-  await store.backUp();
-  return store;
-}
 
 const warnings = ({ lines }: BackedUpStore) => lines.filter((line) => !/^backup saved/.test(line));
 
@@ -34,7 +27,7 @@ describe("a store's first listing", () => {
     restored.start({ backupKey: key });
     await wrote(await wrote(restored));
     expect(warnings(restored)).toEqual(expected.map((text) => expect.stringMatching(text)));
-    expect((await restored.load()).backup.clusterId).toBe(restored.clusterId);
+    expect((await restored.load()).backup.line).toBe(restored.clusterId);
   });
 
   it("warns first of all if a store has lost its key since the last start", async () => {

@@ -1,7 +1,7 @@
 import { isEngineError } from "@d-engine/core";
-import { currentStores } from "../catalog/ancestry.js";
 import { pointText } from "../catalog/choose-backup.js";
 import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import { Succession } from "../catalog/succession.js";
 import type { BackupKey } from "../format/backup-key.js";
 import { readPiece } from "../targets/backup-source.js";
 import type { BackupTarget } from "../targets/backup-target.js";
@@ -14,19 +14,22 @@ import type { BackedUpNode } from "./backed-up-node.js";
 export async function findStartMistake(
   target: BackupTarget,
   catalog: Catalog,
-  { clusterId, origin }: Pick<BackedUpNode, "clusterId" | "origin">,
+  store: StoredStore,
+  { origin }: Pick<BackedUpNode, "origin">,
   key: BackupKey,
 ): Promise<string | undefined> {
-  const store = catalog.get(clusterId);
   // `ContinuousBackup` notices a different key in the store's own backups.
-  if (store?.head !== undefined) return missingKey(target, store, key);
-  if (origin === undefined) return otherStore(target, [...catalog.values()]);
+  if (store.head !== undefined) return missingKey(target, store, key);
+  const { current } = new Succession(catalog);
+  const original = current.find(({ clusterId }) => clusterId === store.clusterId);
+  if (original !== undefined) return missingKey(target, original, key);
+  if (origin === undefined)
+    return store.id === store.clusterId ? otherStore(target, current[0]) : undefined;
   const parent = catalog.get(origin.parent ?? "");
   return parent && (missingKey(target, parent, key) ?? (await differentKey(target, parent, key)));
 }
 
-function otherStore(target: BackupTarget, stores: readonly StoredStore[]): string | undefined {
-  const [other] = currentStores(stores);
+function otherStore(target: BackupTarget, other: StoredStore | undefined): string | undefined {
   if (other === undefined) return undefined;
   return (
     `this store has no backups yet, but ${target.describe("")} has those of the store ` +

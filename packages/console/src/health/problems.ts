@@ -40,7 +40,7 @@ export function nodeProblems(report: NodeReport): Problem[] {
 }
 
 function backupProblems({ backups }: NodeReport): Problem[] {
-  const { failure, isOverdue = false, lagMs = 0 } = backups ?? {};
+  const { failure, conflict, isOverdue = false, lagMs = 0 } = backups ?? {};
   return [
     ...when(
       failure !== undefined,
@@ -48,6 +48,14 @@ function backupProblems({ backups }: NodeReport): Problem[] {
       "backup",
       sentence(`The last backup failed: ${failure}`),
     ),
+    ...(conflict
+      ? when(
+          true,
+          conflict.isFork ? "error" : "warning",
+          "backup",
+          `The backups conflict: ${conflict.message}.`,
+        )
+      : []),
     ...when(isOverdue, "error", "backup", "The backup is overdue."),
     ...when(
       lagMs >= backupLagMs,

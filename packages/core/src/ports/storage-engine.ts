@@ -29,8 +29,16 @@ export interface StoreOrigin {
    * activity of every store in the backup's target.
    */
   readonly restoredAtMs: number;
-  /** The cluster id of the store that was backed up, if it is known. */
+  /** The cluster id or backup line of the store that was backed up, if it is known. */
   readonly parent?: string | undefined;
+  /** The state of `parent` that was restored, if it came whole from a backup target. */
+  readonly held?: { readonly revision: number; readonly authRevision: number } | undefined;
+  /** Whether the restore was meant to lose no write. Otherwise, the store has gone back. */
+  readonly isLatest?: boolean | undefined;
+  /** Whether an operator chose `parent` among stores that competed. */
+  readonly isChosen?: boolean | undefined;
+  /** The revision that the restore gave the store. */
+  readonly firstRevision?: number | undefined;
   /** The highest revision of any store in the backup's target, if there was a target. */
   readonly highestRevision?: number | undefined;
   /**

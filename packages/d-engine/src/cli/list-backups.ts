@@ -1,10 +1,16 @@
 import {
   type BackupTarget,
+  type Catalog,
+  clusterOf,
+  forkText,
+  isSelected,
   pointText,
   type RestorableSpan,
   readCatalog,
   restorableSpans,
   type StoredBackup,
+  Succession,
+  selectorOf,
   storeChanges,
 } from "@d-engine/backup";
 import { nodeClock } from "@d-engine/server";
@@ -20,16 +26,17 @@ export async function listBackups(
 ): Promise<ExitCode> {
   const { location, open } = settingsOf(given, options, io);
   const target = open(location);
-  const stores = [...(await readCatalog(target)).values()].filter(({ clusterId }) =>
-    clusterId.startsWith(options.cluster ?? ""),
-  );
+  const catalog = await readCatalog(target);
+  const succession = new Succession(catalog);
+  const stores = [...catalog.values()].filter((line) => isSelected(line, options.cluster ?? ""));
   const backups = stores
     .flatMap((store) => store.backups)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const spans = stores.flatMap(restorableSpans).sort((a, b) => a.from.atMs - b.from.atMs);
   if (options.json) {
+    const current = succession.current.map((line) => selectorOf(line, catalog));
     io.out(
-      `${JSON.stringify({ backups: backups.map((one) => jsonBackup(target, one)), spans })}\n`,
+      `${JSON.stringify({ backups: backups.map((one) => jsonBackup(target, one)), spans, current })}\n`,
     );
   } else if (backups.length === 0) {
     io.out(`no backups in ${target.describe("")}\n`);
@@ -40,7 +47,12 @@ export async function listBackups(
       ({ from, to, endsInGap }) =>
         endsInGap || from.atMs !== to.atMs || from.revision !== to.revision,
     );
-    io.out(`${[...table(backups, new Set(changes)), ...notable.map(spanLine)].join("\n")}\n`);
+    const lines = [
+      ...table(backups, new Set(changes)),
+      ...notable.map((span) => spanLine(span, catalog)),
+      ...successionLines(succession, catalog, target.describe("")),
+    ];
+    io.out(`${lines.join("\n")}\n`);
   }
   return EXIT.ok;
 }
@@ -51,24 +63,42 @@ function table(backups: readonly StoredBackup[], changes: ReadonlySet<unknown>):
     `${time.padEnd(24)}  ${cluster.padEnd(8)}  ${revision.padStart(width)}  ${bytes.padStart(13)}  ${name}`;
   const lines = [row("TAKEN", "CLUSTER", "REVISION", "BYTES", "NAME")];
   for (const backup of backups) {
-    const { atMs, clusterId, revision, bytes, name } = backup;
+    const { atMs, line, revision, bytes, name } = backup;
     if (changes.has(backup)) {
       lines.push("-- the revision goes back: another store with the same cluster id begins here");
     }
     const time = new Date(atMs).toISOString();
-    lines.push(
-      row(time, clusterId.slice(0, 8), `${revision}`, bytes.toLocaleString("en-US"), name),
-    );
+    lines.push(row(time, line.slice(0, 8), `${revision}`, bytes.toLocaleString("en-US"), name));
   }
   return lines;
 }
 
-function spanLine({ clusterId, from, to, endsInGap }: RestorableSpan): string {
+/** Says which line a restore takes, and which lines have writes that it leaves out. */
+function successionLines(succession: Succession, catalog: Catalog, shown: string): string[] {
+  const { current } = succession;
+  if (current.length > 1) return [`-- ${forkText(current, succession, catalog, shown)}`];
+  const held = succession.holdings(current[0]!);
+  const others = [...catalog.values()].filter(
+    (line) => line.hasWrites && line.written.revision > (held.get(line) ?? 0),
+  );
+  return (others.length === 0 ? [] : [current[0]!, ...others]).map((line, at) => {
+    const what = at === 0 ? "is current" : "has been replaced";
+    return `-- ${selectorOf(line, catalog)} ${what}, and ends at ${pointText(line.head!)}`;
+  });
+}
+
+function spanLine(
+  { clusterId, line, from, to, endsInGap }: RestorableSpan,
+  catalog: Catalog,
+): string {
+  const selector = selectorOf(catalog.get(line)!, catalog);
+  const name = selector === clusterId ? clusterId.slice(0, 8) : selector;
   const span = `any point from ${pointText(from)} to ${pointText(to)}`;
-  return `-- ${clusterId.slice(0, 8)} can be restored at ${span}${endsInGap ? "; the next piece is missing" : ""}`;
+  return `-- ${name} can be restored at ${span}${endsInGap ? "; the next piece is missing" : ""}`;
 }
 
 function jsonBackup(target: BackupTarget, backup: StoredBackup): object {
-  const { name, atMs, clusterId, revision, bytes, isEncrypted } = backup;
+  const { name, atMs, revision, bytes, isEncrypted } = backup;
+  const clusterId = clusterOf(backup.line);
   return { name, location: target.describe(name), atMs, clusterId, revision, bytes, isEncrypted };
 }

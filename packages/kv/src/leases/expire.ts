@@ -4,6 +4,8 @@ import type { WriteOutcome } from "../write-outcome.js";
 import { EXPIRE_KEYS_MAX } from "./bounds.js";
 import { endLeases, type LeaseStore } from "./lease-store.js";
 
+const expiriesMax = 1_024;
+
 /**
  * Expires the listed leases whose deadline is unchanged and has passed, deleting all their keys in
  * one revision. A lease renewed since the command was proposed, perhaps by an earlier leader,
@@ -14,7 +16,7 @@ import { endLeases, type LeaseStore } from "./lease-store.js";
  * per-command key limit are left for the next command.
  */
 export function* expireInParts(store: LeaseStore, command: ExpireCommand): InParts<WriteOutcome> {
-  const { leases } = store;
+  const { leases, revision } = store;
   const ended = new Set<number>();
   let keys = 0;
   for (const { id, deadlineMs } of command.leases) {
@@ -26,5 +28,8 @@ export function* expireInParts(store: LeaseStore, command: ExpireCommand): InPar
     ended.add(id);
   }
   yield* endLeases(store, ended);
+  if (store.revision > revision && leases.expiries.add(store.revision).size > expiriesMax) {
+    leases.expiries.delete(leases.expiries.values().next().value!);
+  }
   return { succeeded: true, revision: store.revision, existed: ended.size > 0 };
 }

@@ -62,6 +62,8 @@ export class LeaseTable {
   /** Only a restoration uses these directly. */
   readonly keys: LeaseKeys;
   readonly aliases: LeaseAliases;
+  /** The latest revisions that this process has seen expiry make. They are not part of the state. */
+  readonly expiries = new Set<number>();
 
   readonly #records: TreeRecords;
   readonly #byId: Tree;

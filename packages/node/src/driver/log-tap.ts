@@ -15,6 +15,8 @@ export interface LogTap {
    * still behind. If not, waiting will not move its hold. Called repeatedly, and must not block.
    */
   hurry?(): boolean;
+  /** Called right after the first entry of a term has been applied. */
+  termBegan?(term: number): void;
   /** Called after each slice of applied entries. Must not throw or block. */
   applied(): void;
   /** Called when the node has stopped serving. The log stays readable until this resolves. */

@@ -30,6 +30,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     snapshots.entryApplied(entry);
     requests.entryApplied(entry, result);
     if (entry.payload.kind === "config") membership.changed();
+    else if (entry.payload.kind === "noop") this.#parts.logTap?.termBegan?.(entry.term);
   }
 
   applyTook(tookMs: number): void {

@@ -50,6 +50,11 @@ export const BACKUP_METRICS: readonly MetricRow[] = [
   gauge("backup_failing", "1 if the last attempt at a backup or piece failed", ({ backups }) =>
     backups?.failure === undefined ? 0 : 1,
   ),
+  gauge(
+    "backup_conflict",
+    "1 if a restore would need a choice, or would bring back another store",
+    ({ backups }) => (backups?.conflict ? 1 : 0),
+  ),
   gauge("backup_overdue", "1 if a full backup is more than one interval late", ({ backups }) =>
     backups?.isOverdue ? 1 : 0,
   ),

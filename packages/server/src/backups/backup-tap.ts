@@ -16,6 +16,8 @@ export interface TappedNode {
 
 /** Connects a node's log to its backups. It exists before both, so that the start purges nothing. */
 export class BackupTap implements LogTap {
+  /** The state with which the latest term began. */
+  opening = { index: 0, revision: 0, authRevision: 0, term: 0 };
   readonly #store: KvStateMachine;
   readonly #diskSpace: Pick<DiskSpace, "read">;
   readonly #isContinuous: boolean;
@@ -48,9 +50,17 @@ export class BackupTap implements LogTap {
     return this.#node?.backups.hurry() ?? false;
   }
 
+  termBegan(term: number): void {
+    this.opening = { ...this.#state(), term };
+  }
+
   applied(): void {
+    this.#node?.backups.applied(this.#state());
+  }
+
+  #state() {
     const { lastApplied: index, revision, auth } = this.#store;
-    this.#node?.backups.applied({ index, revision, authRevision: auth.revision });
+    return { index, revision, authRevision: auth.revision };
   }
 
   async closing(): Promise<void> {

@@ -183,7 +183,7 @@ export function restoredStart(given: NodeIdentity, revision: number) {
     : provisionalRevision(revision);
   const identity: NodeIdentity = {
     ...given,
-    origin: isAlone ? origin : { ...origin, provisionalRevision: raised },
+    origin: { ...origin, firstRevision: raised, ...(!isAlone && { provisionalRevision: raised }) },
   };
   // With the level already recorded, the leader need not wait to hear from every member.
   const system = isAlone ? [] : levelRecords(RESTORED_CLUSTER_LEVEL);
@@ -244,7 +244,7 @@ export function newOrigin(parent?: string): StoreOrigin {
 
 /** The name of a backup in a target says which store it is of. */
 function originFromName(path: string): StoreOrigin {
-  return newOrigin(parseName(basename(path))?.clusterId);
+  return newOrigin(parseName(basename(path))?.line);
 }
 
 function checkedNodeId(id: number): NodeId {

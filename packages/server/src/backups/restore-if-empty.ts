@@ -68,7 +68,9 @@ async function checkReachable(backupTo: string): Promise<void> {
 
 function explained(error: unknown, dataDir: string): unknown {
   if (!(error instanceof EngineError) || error.code === "DATA_DIR_LOCKED") return error;
-  const command = error.message.includes(" --") ? ` (with "d-engine snapshot restore")` : "";
+  const command = / --(?!.*"d-engine )/s.test(error.message)
+    ? ` (with "d-engine snapshot restore")`
+    : "";
   const message = `${dataDir} is empty, and restoreIfEmpty failed: ${error.message}${command}`;
   return new EngineError(error.code, message, { cause: error, outcome: "rejected" });
 }

@@ -4,6 +4,7 @@ import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup";
 import {
   BackupScheduler,
   backUpAtExit,
+  hasWrites,
   parseLocation,
   readSnapshotHead,
   targetOpener,
@@ -15,9 +16,11 @@ import {
   type Logger,
   type LogIndex,
   silentLogger,
+  sleep,
 } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
+import { type FileSystem, IDENTITY_NAME, naming, originOf } from "@d-engine/storage/internal";
 import type { StartedKvNode } from "../start-kv-node.js";
 import type { BackupTap } from "./backup-tap.js";
 
@@ -35,11 +38,22 @@ export function checkBackupsApart(backupTo: string, dataDir: string): void {
   );
 }
 
+/** Resolves to `BackedUpNode.place`. */
+export async function placeOf(directory = "", fileSystem?: FileSystem): Promise<string> {
+  const path = `${directory}/${IDENTITY_NAME}`;
+  const status = await naming("reading", path, async () => await fileSystem?.stat(path));
+  return createHash("sha256")
+    .update(JSON.stringify(originOf(status)))
+    .digest("hex")
+    .slice(0, 8);
+}
+
 /** Takes backups whenever the node leads, until it stops. `tap` must be the node's `LogTap`. */
 export function startBackups(
   { node, instances, logger }: Pick<StartedKvNode, "node" | "instances" | "logger">,
   settings: ResolvedBackupSettings,
   tap: BackupTap,
+  place: BackedUpNode["place"],
 ): BackupScheduler {
   const { driver } = node;
   if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
@@ -50,7 +64,7 @@ export function startBackups(
     );
   }
   const scheduler = new BackupScheduler({
-    node: backedUpNode(node, instances),
+    node: { ...backedUpNode(node, instances, tap), place },
     settings,
     openTarget: targetOpener(settings, { logger: backupLogger(logger) }),
     clock: nodeClock,
@@ -66,8 +80,14 @@ export function startBackups(
   node.backupReport = () => {
     const report = scheduler.report();
     // Anyone may ask for the status, and the reason names the bucket or directory.
-    const isHidden = report.failure !== undefined && node.store.auth.enabled;
-    return isHidden ? { ...report, failure: "the node's log has the reason" } : report;
+    if (!node.store.auth.enabled) return report;
+    const { failure, conflict } = report;
+    const message = "another store backs up to the same target; the node's log has the details";
+    return {
+      ...report,
+      failure: failure && "the node's log has the reason",
+      ...(conflict && { conflict: { ...conflict, message } }),
+    };
   };
   driver.ticks.subscribe(
     () => scheduler.tick(),
@@ -91,7 +111,11 @@ export function backupLogger(logger: Logger | undefined): Logger {
   return { info, warn, error: warn };
 }
 
-function backedUpNode(node: KvNode, instances: StartedKvNode["instances"]): BackedUpNode {
+function backedUpNode(
+  node: KvNode,
+  instances: StartedKvNode["instances"],
+  tap: BackupTap,
+): Omit<BackedUpNode, "place"> {
   const { driver, store } = node;
   const { clusterId, instanceId, origin } = driver.identity;
   const author = authorOf(instanceId);
@@ -107,9 +131,15 @@ function backedUpNode(node: KvNode, instances: StartedKvNode["instances"]): Back
     },
     leads: () => driver.serving && driver.leads,
     isAlone: () => driver.isOnlyMember,
+    opening: () => tap.opening,
+    hasWrites: (after, upTo) => hasWrites(store, after, upTo),
+    isDamaged: () => false,
     async catchUp(signal) {
       const level = driver.options.allowClientOverride ? "linearizable" : undefined;
       await node.read([], { ...(level && { consistency: level }), signal });
+      // A node that serves only eventual reads has not waited for the entries of earlier terms.
+      while (driver.serving && driver.leads && tap.opening.term !== driver.term)
+        await sleep(nodeClock, 10, { signal });
       return { revision: store.revision, authRevision: store.auth.revision };
     },
     async withSnapshot(signal, use) {

@@ -36,6 +36,8 @@ export function status(node: LocalNode): ServeUnary {
           currentAtMs: BigInt(now.backups.currentAtMs ?? 0),
           failure: now.backups.failure ?? "",
           overdue: now.backups.isOverdue,
+          conflict: now.backups.conflict?.message ?? "",
+          forked: now.backups.conflict?.isFork ?? false,
           ...(now.backups.lagMs !== undefined && { lagMs: BigInt(now.backups.lagMs) }),
         },
       }),

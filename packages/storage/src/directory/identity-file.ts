@@ -128,7 +128,9 @@ function invalidField(fields: StoredIdentity): keyof StoredIdentity | undefined 
 
 function isOrigin(origin: StoreOrigin | null): boolean {
   const { restoredAtMs, parent = "", highestRevision = 0, provisionalRevision = 0 } = origin ?? {};
-  const numbers = [restoredAtMs, highestRevision, provisionalRevision];
+  const { firstRevision = 0, held = { revision: 0, authRevision: 0 } } = origin ?? {};
+  const numbers = [restoredAtMs, highestRevision, provisionalRevision, firstRevision];
+  numbers.push(held?.revision, held?.authRevision);
   return numbers.every(Number.isSafeInteger) && typeof parent === "string";
 }
 

@@ -41,11 +41,12 @@ export class S3Target implements BackupTarget {
     return this.#client.describe(this.#prefix + name);
   }
 
-  async list(): Promise<TargetEntry[]> {
+  async list(after?: string): Promise<TargetEntry[]> {
     // By name, because some services begin a page with the last key of the previous one.
     const entries = new Map<string, TargetEntry>();
     const query = { "list-type": "2", prefix: this.#prefix + BACKUP_NAME_START };
-    for await (const page of this.#pages(query, "ListBucketResult", objectsAfter)) {
+    const from = after === undefined ? {} : { "start-after": this.#prefix + after };
+    for await (const page of this.#pages(query, "ListBucketResult", objectsAfter, from)) {
       for (const object of elements(page, "Contents")) {
         const name = this.#nameOf(object);
         entries.set(name, { name, bytes: Number(textOf(object, "Size")) });
@@ -135,8 +136,13 @@ export class S3Target implements BackupTarget {
   }
 
   /** Yields a listing page by page. `after` returns the parameters that continue after a page. */
-  async *#pages(kind: Query, root: string, after: (page: string) => Query): AsyncGenerator<string> {
-    let from: Query = {};
+  async *#pages(
+    kind: Query,
+    root: string,
+    after: (page: string) => Query,
+    first: Query = {},
+  ): AsyncGenerator<string> {
+    let from = first;
     for (let page = 0; page < pagesMax; page++) {
       const query = { ...kind, ...from };
       const { xml } = await this.#client.call({ method: "GET", key: "", query, root });

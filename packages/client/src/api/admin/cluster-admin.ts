@@ -86,6 +86,11 @@ export interface BackupReport {
   readonly failure: string | undefined;
   /** Whether a backup is more than one interval late. */
   readonly isOverdue: boolean;
+  /**
+   * Set if a restore would need a choice, or would bring back another store. `isFork` means that
+   * two copies of this store each have writes that the other lacks. `message` says what to do.
+   */
+  readonly conflict?: { readonly isFork: boolean; readonly message: string };
 }
 
 /** Options for `ClusterAdmin.backUp`. */
@@ -268,7 +273,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    */
   verify(options?: CallOptions): Promise<Verification>;
   /**
-   * Backs up now. Resolves once every write that was acknowledged before the call is in `backupTo`.
+   * Backs up now. Resolves once every write that was acknowledged before the call is in `backupTo`,
+   * to a revision that has these writes and that can be restored.
    * The default timeout is ten minutes. After a timeout or failure, the leader keeps trying.
    *
    * @throws EngineError `INVALID_REQUEST` if the leader has no `backupTo`; `STORAGE_IO_ERROR` with

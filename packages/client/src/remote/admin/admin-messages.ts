@@ -118,6 +118,9 @@ export function decodeStatus(body: Uint8Array): NodeReport {
         currentAtMs: Number(status.backups.currentAtMs) || undefined,
         failure: status.backups.failure || undefined,
         isOverdue: status.backups.overdue,
+        ...(status.backups.conflict && {
+          conflict: { isFork: status.backups.forked, message: status.backups.conflict },
+        }),
         ...(status.backups.lagMs !== undefined && { lagMs: Number(status.backups.lagMs) }),
       },
     }),

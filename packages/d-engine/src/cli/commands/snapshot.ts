@@ -21,6 +21,7 @@ Examples:
   d-engine snapshot list s3://my-bucket/my-app
   d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new
   d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new --until 2027-01-05T14:30:00Z
+  d-engine snapshot choose s3://my-bucket/my-app --cluster 5f3a9c1e
   d-engine snapshot upload --data-dir ./data
 
 A directory or prefix stands for its newest full backup and the writes after it (see d-engine start
@@ -47,6 +48,16 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
     finish("reads", options, async () => {
       const { listBackups } = await import("../list-backups.js");
       return await listBackups(location, options, io);
+    }),
+  );
+  const choose = snapshot
+    .command("choose")
+    .description("record which store a restore brings back, if backups of several stores compete")
+    .argument("[location]", "directory or s3://bucket/prefix (default: the setting backup.to)");
+  addStoredOptions(choose).action((location: string | undefined, options: StoredBackupOptions) =>
+    finish("reads", options, async () => {
+      const { chooseLine } = await import("../choose-line.js");
+      return await chooseLine(location, options, io);
     }),
   );
   const inspect = snapshot

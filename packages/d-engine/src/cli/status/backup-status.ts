@@ -19,18 +19,19 @@ export function backupLines(reports: readonly NodeReport[]): readonly string[] {
 export function jsonBackups(reports: readonly NodeReport[]): object {
   const backups = leaderReport(reports)?.backups;
   if (backups === undefined) return {};
-  const { currentAtMs = null, failure = null, isOverdue, lagMs } = backups;
+  const { currentAtMs = null, failure = null, isOverdue, lagMs, conflict } = backups;
   const lagSeconds = lagMs === undefined ? null : lagMs / 1_000;
-  return { backups: { currentAtMs, lagSeconds, failure, isOverdue } };
+  return { backups: { currentAtMs, lagSeconds, failure, isOverdue, conflict } };
 }
 
 export function backupWarnings(reports: readonly NodeReport[]): readonly string[] {
   if (reports.every(({ backups }) => backups === undefined)) return [];
-  const { failure, isOverdue } = leaderReport(reports)?.backups ?? {};
+  const { failure, isOverdue, conflict } = leaderReport(reports)?.backups ?? {};
   const unset = reports.filter(({ backups, role }) => backups === undefined && role !== "learner");
   return [
     ...(isOverdue ? ["the backup is overdue"] : []),
     ...(failure === undefined ? [] : [`the last backup failed: ${failure}`]),
+    ...(conflict === undefined ? [] : [conflict.message]),
     ...unset.map(
       ({ nodeId }) => `no backups are taken while node ${nodeId} leads; set backup.to there too`,
     ),

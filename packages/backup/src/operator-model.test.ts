@@ -1,0 +1,224 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { repeats } from "../../../tools/checks/thorough.js";
+import { recordChoice } from "./catalog/line-records.js";
+import { BackedUpStore } from "./testing/backed-up-store.js";
+
+const hour = 3_600_000;
+const WEIGHTS = {
+  write: 60,
+  burst: 1,
+  lock: 10,
+  wait: 15,
+  restart: 10,
+  crash: 10,
+  stop: 10,
+  deploy: 15,
+  restore: 15,
+  undo: 10,
+  copy: 10,
+  start: 30,
+  choose: 25,
+  recover: 5,
+};
+const event = fc.record({
+  kind: fc.oneof(
+    ...Object.entries(WEIGHTS).map(([kind, weight]) => ({ weight, arbitrary: fc.constant(kind) })),
+  ),
+  pick: fc.nat(1_000),
+  skewMs: fc.constantFrom(0, 0, 0, 5_000, -2 * hour, 9_000 * hour, -9_000 * hour),
+});
+const settings = fc.record({
+  backupLagMs: fc.constantFrom(10_000, 10_000, 0),
+  backupsKept: fc.constantFrom(24, 0, 1, 3),
+  backupDaysKept: fc.nat(2),
+});
+
+/** The keys that a store has written or inherited, and an entry for each time that it went back. */
+type History = readonly string[];
+
+interface Machine {
+  readonly store: BackedUpStore;
+  history: History;
+  readonly goesBack?: boolean;
+}
+
+/** A history that a restore must return or offer. One without writes gives way to those it replaced. */
+interface Tip {
+  readonly history: History;
+  readonly replaced: readonly History[];
+}
+
+const keysIn = (history: History) => history.filter((one) => one.startsWith("k")).sort();
+const holds = (history: History, part: History) => part.every((one) => history.includes(one));
+const one = <Item>(items: readonly Item[], pick: number) => items[pick % items.length];
+
+function keysOf({ machine }: Pick<BackedUpStore, "machine">): History {
+  const keys: string[] = [];
+  machine.view().walk((key) => keys.push(key) > 0, "");
+  return keysIn(keys);
+}
+
+/** Runs stores on one target. It predicts each restore from their keys, and knows nothing of links. */
+class Operator {
+  readonly #first: BackedUpStore;
+  readonly #keepsAll: boolean;
+  #running: Machine[];
+  /** Directories that have been restored or copied, and not yet started. */
+  #waiting: Machine[] = [];
+  #tips: Tip[] = [];
+  /** What `backUp` has promised. */
+  #points: { revision: number; history: History; cluster: string }[] = [];
+  #count = 0;
+
+  constructor(given: { backupLagMs: number; backupsKept: number }) {
+    this.#first = new BackedUpStore(given);
+    this.#keepsAll = given.backupsKept === 0 || (given.backupsKept === 24 && given.backupLagMs > 0);
+    this.#running = [{ store: this.#first, history: [] }];
+  }
+
+  async run(kind: string, pick: number, skewMs: number): Promise<void> {
+    this.#first.target.nowMs += 1_000;
+    const machine = one(this.#running, pick);
+    const isForked = this.#tips.length > 1;
+    if (kind === "wait") await this.#wait(pick % 7 === 0 ? 60 : pick % 5);
+    else if (kind === "start") await this.#start(one(this.#waiting, pick));
+    else if (kind === "choose" || kind === "recover") await this.#choose(kind, pick, skewMs);
+    else if (kind === "undo") await this.#undo(pick, skewMs);
+    else if (kind === "restore" || kind === "deploy") {
+      if (isForked) return;
+      const restored = await this.#restore({}, this.#tips[0]!.history, skewMs);
+      if (kind === "deploy") await this.#start(restored);
+    } else if (machine !== undefined) await this.#use(machine, kind, pick);
+  }
+
+  async #use(machine: Machine, kind: string, pick: number): Promise<void> {
+    const { store, history } = machine;
+    if (kind === "write") await this.#write(machine, 1 + (pick % 3), 10);
+    if (kind === "burst") await this.#write(machine, 9, 1 << 20);
+    if (kind === "copy")
+      this.#waiting.push({ store: await store.copied(), history, goesBack: true });
+    if (kind === "restart") {
+      store.start();
+      await store.backUp();
+    }
+    if (kind === "lock") {
+      store.apply({ kind: "leaseGrant", id: 1, ttlMs: 5_000, session: false });
+      store.put("lock", "", 1);
+      await store.backUp();
+    }
+    if (kind === "crash") store.put("k-lost");
+    if (kind === "stop") await store.stop();
+    if (kind === "crash" || kind === "stop")
+      this.#running = this.#running.filter((other) => other !== machine);
+  }
+
+  async #write(machine: Machine, count: number, bytes: number): Promise<void> {
+    const { store } = machine;
+    const keys = Array.from({ length: count }, () => `k${this.#count++}`);
+    for (const key of keys) {
+      store.put("large", Buffer.alloc(bytes));
+      store.put(key);
+    }
+    store.put("large");
+    store.apply({ kind: "compact", revision: store.machine.revision });
+    const history = [...machine.history, ...keys];
+    machine.history = history;
+    const revision = await store.backUp();
+    const [name] = [...store.target.files.keys()].filter((one) => /log$|shot$/.test(one)).slice(-1);
+    const line = name!.split("-")[3]!;
+    this.#points.push({ revision, history, cluster: line.includes("_") ? line : `${line}_0` });
+    const rivals = this.#tips.filter(
+      (tip) => ![tip.history, ...tip.replaced].some((part) => holds(history, part)),
+    );
+    this.#tips = [...rivals, { history, replaced: [] }];
+  }
+
+  async #wait(hours: number): Promise<void> {
+    for (let count = 0; count < hours; count++) {
+      this.#first.target.nowMs += hour;
+      for (const { store } of this.#running) await store.after(0);
+    }
+  }
+
+  async #restore(options: object, history: History, skewMs: number, goesBack = false) {
+    const clock = { wallMs: () => this.#first.target.nowMs + skewMs };
+    const store = await this.#first.restored({ ...options, clock });
+    store.skewMs = skewMs;
+    expect(keysOf(store)).toEqual(keysIn(history));
+    this.#waiting.push({ store, history, goesBack });
+    return this.#waiting.at(-1);
+  }
+
+  async #undo(pick: number, skewMs: number): Promise<void> {
+    if (!this.#keepsAll || this.#tips.length > 1) return;
+    const { revision, history, cluster } = one(this.#points, pick)!;
+    await this.#restore({ until: { kind: "revision", revision }, cluster }, history, skewMs, true);
+  }
+
+  async #start(machine: Machine | undefined): Promise<void> {
+    if (machine === undefined || (machine.goesBack && this.#tips.length > 1)) return;
+    this.#waiting = this.#waiting.filter((other) => other !== machine);
+    this.#running.push(machine);
+    machine.store.start();
+    await machine.store.backUp();
+    const [tip] = this.#tips as [Tip];
+    if (!machine.goesBack) return;
+    const isSame = `${keysIn(tip.history)}` === `${keysIn(machine.history)}`;
+    machine.history = isSame ? tip.history : [...machine.history, `back${this.#count++}`];
+    if (!isSame)
+      this.#tips = [{ history: machine.history, replaced: [tip.history, ...tip.replaced] }];
+  }
+
+  async #choose(kind: string, pick: number, skewMs: number): Promise<void> {
+    if (this.#tips.length === 1) return;
+    const { target } = this.#first;
+    const cluster = one(await this.#offered(), pick)!;
+    const keys = keysOf(await this.#first.load({ cluster }));
+    this.#tips = this.#tips.filter(({ history }) => `${keysIn(history)}` === `${keys}`);
+    if (kind === "choose")
+      await recordChoice(target.open(), { cluster, nowMs: target.nowMs + skewMs });
+    else await this.#start(await this.#restore({ cluster }, this.#tips[0]!.history, skewMs));
+  }
+
+  /** Resolves to the values of `--cluster` that a restore asks for, or to `[""]`. */
+  async #offered(): Promise<string[]> {
+    const error = await this.#first.load().then(
+      () => undefined,
+      (thrown: Error) => thrown,
+    );
+    if (error === undefined) return [""];
+    expect(error.message).toContain("d-engine snapshot choose");
+    return error.message.match(/(?<=--cluster )\w+/g)!;
+  }
+
+  async check(): Promise<void> {
+    const found: string[] = [];
+    for (const cluster of await this.#offered())
+      found.push(`${keysOf(await this.#first.load({ cluster }))}`);
+    expect(found.sort()).toEqual(this.#tips.map(({ history }) => `${keysIn(history)}`).sort());
+  }
+
+  /** Each running store knows of a fork, and has lost no backup to another store. */
+  async checkRunning(): Promise<void> {
+    for (const { store } of this.#running) {
+      await store.backUp();
+      expect(store.scheduler.report().conflict?.isFork ?? false).toBe(this.#tips.length > 1);
+      expect(store.lines.join()).not.toMatch(/has lost|failed/);
+    }
+  }
+}
+
+it("after each event of an operator's history, a restore has the right data or names the choice", async () => {
+  const events = fc.array(event, { minLength: 1, maxLength: 50, size: "max" });
+  const property = fc.asyncProperty(settings, events, async (given, history) => {
+    const operator = new Operator(given);
+    await operator.run("write", 0, 0);
+    for (const { kind, pick, skewMs } of history) {
+      await operator.run(kind, pick, skewMs);
+      await operator.check();
+    }
+    await operator.checkRunning();
+  });
+  await fc.assert(property, { numRuns: Number(process.env.RUNS ?? repeats(60)) });
+}, 500_000);

@@ -1,0 +1,123 @@
+import { randomInt } from "node:crypto";
+import type { StoreOrigin } from "@d-engine/core/internal";
+import { exactSelectorOf, pointText } from "../catalog/choose-backup.js";
+import { linkTo } from "../catalog/line-records.js";
+import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import { isDescent, isWhole, Succession } from "../catalog/succession.js";
+import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
+import type { BackedUpNode } from "./backed-up-node.js";
+import { positionAt } from "./cut-piece.js";
+
+/** The line under which a store uploads. */
+export interface FoundLine {
+  readonly id: string;
+  /** Up to this state, the line has no writes of its own. */
+  readonly birth: Progress;
+  /** What a new line must record before its first backup. */
+  readonly links: readonly Link[];
+  readonly origin?: StoreOrigin | undefined;
+  readonly warning?: string | undefined;
+}
+
+/** Returns the line that the node's directory continues, or a new one (rule: backup-succession). */
+export async function findLine(catalog: Catalog, node: BackedUpNode): Promise<FoundLine> {
+  const [opening, authors, place] = [node.opening(), node.authors(), await node.place()];
+  const lines = [...catalog.values()]
+    .filter((line) => line.clusterId === node.clusterId && (line.head ?? line.homes[0]))
+    .sort((a, b) => b.generation - a.generation);
+  const ends = new Map<StoredStore, LineEnd>();
+  for (const line of lines) ends.set(line, await findEnd(line, node));
+  const isInLog = (line: StoredStore) => ends.get(line) === "held";
+  // A cluster that is wiped and bootstrapped again has the same id, but other authors.
+  const kin = lines.filter(
+    (line) => isInLog(line) || line.objects.some(({ author }) => authors.includes(author)),
+  );
+  if (kin.length === 0) {
+    return firstLine(catalog, node, lines.length === 0 ? node.clusterId : newBranch(node));
+  }
+  const here = kin.filter((line) => !isOfAnotherCopy(line, node.author, place));
+  const own = here.find(isInLog) ?? (ends.get(here[0]!) === "unknown" ? here[0] : undefined);
+  if (own !== undefined) return { id: own.id, birth: own.birth, links: [] };
+
+  const wasBorn = (line: StoredStore) => line.head && compareProgress(line.birth, opening) <= 0;
+  const parent = kin.find(isInLog) ?? [...here, ...kin].find(wasBorn) ?? kin[0]!;
+  const end = ends.get(parent);
+  const held = end === "ahead" ? opening : end === "differs" ? undefined : parent.head;
+  const links = linksOf(catalog, { parent, held, isLatest: false });
+  const replaced = catalog.get(links.find(({ relation }) => relation === "replaces")?.other ?? "");
+  const warning =
+    replaced &&
+    `this directory lacks writes that its backups have: it is at revision ${opening.revision}, ` +
+      `and they end at ${pointText(replaced.head!)}. From now on, a restore brings back this ` +
+      `directory's data. To get the other writes, restore with --cluster ${exactSelectorOf(replaced)}`;
+  return { id: newBranch(node), birth: held ?? NO_PROGRESS, links, warning };
+}
+
+/** Returns the id of one more line of the node's cluster. */
+export function newBranch({ clusterId }: BackedUpNode): string {
+  return `${clusterId}_${randomInt(2 ** 28, 2 ** 32).toString(16)}`;
+}
+
+/** How the end of a line compares with the log that the node had when it began to lead. */
+type LineEnd = "held" | "ahead" | "differs" | "unknown";
+
+async function findEnd(line: StoredStore, node: BackedUpNode): Promise<LineEnd> {
+  const [{ head }, opening] = [line, node.opening()];
+  if (head === undefined) return "unknown";
+  if (compareProgress(head, opening) > 0) return "ahead";
+  const position = head.kind === "piece" ? head.to : line.startOf(head)?.position;
+  if (position === undefined) return "unknown";
+  if (position.index > opening.index) return "differs";
+  const own = await positionAt(node, position.index);
+  if (own === undefined) return "unknown";
+  return own.tag === position.tag ? "held" : "differs";
+}
+
+/** Two copies of a directory must not share a line, because both may be running. */
+function isOfAnotherCopy({ homes }: StoredStore, author: string, place: string): boolean {
+  const own = homes.filter((home) => home.author === author);
+  return own.length > 0 && own.every((home) => home.place !== place);
+}
+
+function firstLine(catalog: Catalog, node: BackedUpNode, id: string): FoundLine {
+  const { origin } = node;
+  if (origin === undefined) return { id, birth: NO_PROGRESS, links: [] };
+  const { held, firstRevision: revision = 0 } = origin;
+  const birth = { revision, authRevision: (held ?? node.opening()).authRevision };
+  // A repair knows only the cluster, whose first line may have expired.
+  const parent =
+    catalog.get(origin.parent ?? "") ??
+    [...catalog.values()].find(({ clusterId }) => !held && clusterId === origin.parent);
+  if (parent !== undefined) {
+    return { id, birth, origin, links: linksOf(catalog, { ...origin, parent }) };
+  }
+  // Without a common position, only the time shows that a store has not just moved to this target.
+  const earlier = new Succession(catalog).current.filter(
+    ({ head }) =>
+      !node.hasWrites(revision, node.opening().revision) || head!.atMs <= origin.restoredAtMs,
+  );
+  return { id, birth, origin, links: earlier.map((line) => linkTo(catalog, "follows", line)) };
+}
+
+interface Descent extends Pick<StoreOrigin, "held" | "isLatest" | "isChosen"> {
+  readonly parent: StoredStore;
+}
+
+function linksOf(catalog: Catalog, { parent, held, isLatest, isChosen }: Descent): Link[] {
+  const succession = new Succession(catalog);
+  const { current } = succession;
+  const related = current.filter((line) => succession.areRelated(line, parent));
+  const heirs = related.filter((line) =>
+    succession.lineage(line, (edge) => isDescent(edge) && isWhole(edge)).includes(parent),
+  );
+  // Going back within one side of a fork does not decide the fork.
+  const [latest] = [related, heirs].find(({ length }) => length === 1) ?? [];
+  const isComplete = held !== undefined && compareProgress(held, parent.written) >= 0;
+  const hasGoneBack = latest && !isLatest && !(isComplete && succession.areEqual(latest, parent));
+  const rivals = isChosen ? current.filter((line) => line !== latest && line !== parent) : [];
+  return [
+    ...(held ? [linkTo(catalog, "continues", parent, held)] : []),
+    ...(hasGoneBack ? [linkTo(catalog, "replaces", latest)] : []),
+    ...rivals.map((line) => linkTo(catalog, "rejects", line)),
+  ];
+}

@@ -1,0 +1,147 @@
+import type { BackupReport } from "@d-engine/client";
+import { type Clock, EngineError, invariant, type Logger } from "@d-engine/core";
+import { choiceText, endOf, forkText, selectorOf } from "../catalog/choose-backup.js";
+import { linkTo, writeRecord } from "../catalog/line-records.js";
+import { type Catalog, StoredStore } from "../catalog/stored-store.js";
+import { Succession } from "../catalog/succession.js";
+import {
+  type Ending,
+  named,
+  type Progress,
+  type Stored,
+  type StoredBackup,
+} from "../format/backup-name.js";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
+import type { BackupTarget } from "../targets/backup-target.js";
+import type { BackedUpNode } from "./backed-up-node.js";
+import { type FoundLine, findLine, newBranch } from "./find-line.js";
+import { ALIVE_MS, policyOf } from "./retention.js";
+
+export interface OwnLineSetup {
+  readonly node: BackedUpNode;
+  readonly settings: ResolvedBackupSettings;
+  readonly clock: Pick<Clock, "wallMs">;
+  readonly logger: Logger;
+}
+
+/** Keeps the records of a running store's line, and knows how it stands among the other lines. */
+export class OwnLine {
+  /** Why a restore would not bring back this store's data without asking, as of the last listing. */
+  conflict: BackupReport["conflict"];
+  readonly #setup: OwnLineSetup;
+  #line: FoundLine | undefined;
+  /** How far the clock of another store is ahead of ours. */
+  #aheadMs = 0;
+
+  constructor(setup: OwnLineSetup) {
+    this.#setup = setup;
+  }
+
+  /** Call with each listing. The first one decides. */
+  async find(catalog: Catalog): Promise<void> {
+    if (this.#line !== undefined) return;
+    const { node, logger } = this.#setup;
+    const line = await findLine(catalog, node);
+    // A deposed leader would take the uploads of the next one for another history.
+    if (!node.leads()) throw new EngineError("NOT_LEADER", "only the leader takes backups");
+    this.#line = line;
+    if (line.warning !== undefined) logger.warn(line.warning);
+  }
+
+  in(catalog: Catalog): StoredStore {
+    invariant(this.#line !== undefined, "the target has not been listed");
+    return catalog.get(this.#line.id) ?? new StoredStore(this.#line.id, []);
+  }
+
+  /** Leaves the line to another store that writes to it. Both have its writes up to `common`. */
+  leave(catalog: Catalog, common: Progress): void {
+    const links = [linkTo(catalog, "continues", this.in(catalog), common)];
+    this.#line = { id: newBranch(this.#setup.node), birth: common, links };
+  }
+
+  /**
+   * Writes the records that the line lacks, and resolves to them. Call it before each full backup.
+   * The home comes after the links, and so proves that they are complete.
+   */
+  async announce(
+    target: BackupTarget,
+    store: StoredStore,
+    backup?: StoredBackup,
+  ): Promise<Stored[]> {
+    const { node, settings } = this.#setup;
+    const { id, links, origin, birth } = this.#line!;
+    const endings: Ending[] = links.map((link) => ({ kind: "link", ...link }));
+    // Version 0.4.0 knows no links, and may have to restore after a rollback.
+    if (origin)
+      endings.push({ kind: "origin", parent: origin.parent, restoredAtMs: origin.restoredAtMs });
+    const [{ author }, policy] = [node, policyOf(settings)];
+    const home = store.homes.filter((one) => one.author === author).at(-1);
+    if (home?.policy !== policy) {
+      endings.push({ kind: "home", place: await node.place(), policy });
+    }
+    const facts = this.#facts(store, birth);
+    const atMs = Math.max(facts.atMs, (home?.atMs ?? 0) + 1);
+    const records = endings.map((ending) => named({ ...facts, atMs }, ending));
+    if (backup !== undefined) records.push(...this.#quietOf(backup, store, birth));
+    for (const record of records) await writeRecord(target, record);
+    this.#line = { id, birth, links: [] };
+    return records;
+  }
+
+  /** Updates `conflict`, and tells the stores that have taken this one's place that it still runs. */
+  async review(target: BackupTarget, catalog: Catalog): Promise<void> {
+    const store = this.in(catalog);
+    if (store.head === undefined) return;
+    const succession = new Succession(catalog);
+    const conflict = conflictOf(store, succession, catalog, target.describe(""));
+    // Unrelated stores may share a target on purpose. `findStartMistake` has warned once.
+    const isNotable = conflict?.isFork || succession.current.length === 1;
+    if (conflict && isNotable && conflict.isFork !== this.conflict?.isFork)
+      this.#setup.logger.warn(conflict.message);
+    this.conflict = conflict;
+    if (succession.current.includes(store)) return;
+    const facts = this.#facts(store, store.head);
+    const times = succession.current.map(({ head }) => head!.atMs);
+    this.#aheadMs = Math.max(this.#aheadMs, Math.max(...times) - facts.atMs);
+    const atMs = facts.atMs + this.#aheadMs;
+    if (store.alive !== undefined && atMs - store.alive.atMs < ALIVE_MS / 4) return;
+    await writeRecord(target, named({ ...facts, atMs }, { kind: "alive" }));
+  }
+
+  /** Keeps a backup from counting as a write if only locks or workers have come and gone. */
+  #quietOf(backup: StoredBackup, store: StoredStore, birth: Progress): Stored[] {
+    const previous = store.backups.at(-1);
+    const saved = previous === undefined ? birth : endOf(store, previous);
+    const since = Math.max(birth.revision, store.written.revision);
+    if (since >= backup.revision || this.#setup.node.hasWrites(saved.revision, backup.revision))
+      return [];
+    return [named({ ...backup, isEncrypted: false }, { kind: "quiet", since })];
+  }
+
+  #facts({ id }: StoredStore, { revision, authRevision }: Progress) {
+    const { node, clock } = this.#setup;
+    const atMs = Math.floor(clock.wallMs());
+    return { atMs, line: id, author: node.author, revision, authRevision, isEncrypted: false };
+  }
+}
+
+function conflictOf(
+  store: StoredStore,
+  succession: Succession,
+  catalog: Catalog,
+  shown: string,
+): BackupReport["conflict"] {
+  const { current } = succession;
+  const others = current.filter((line) => !succession.areEqual(line, store));
+  if (others.length === 0) return undefined;
+  const advice = `This store is ${selectorOf(store, catalog)}. If both stores stay in use, give each its own backupTo`;
+  if (current.length === 1) {
+    const problem = `a restore from ${shown} brings back another store than this one`;
+    return {
+      isFork: false,
+      message: `${problem}: ${choiceText(others[0]!, succession, catalog)}. ${advice}`,
+    };
+  }
+  const isFork = others.some((line) => succession.areRelated(line, store));
+  return { isFork, message: `${forkText(current, succession, catalog, shown)}. ${advice}` };
+}

@@ -1,0 +1,96 @@
+import { describe, expect, it } from "vitest";
+import { recordChoice } from "../catalog/line-records.js";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
+
+const hour = 3_600_000;
+const day = 24 * hour;
+
+const namesOf = ({ target, clusterId }: BackedUpStore) =>
+  [...target.files.keys()].filter(
+    (name) => name.includes(`Z-${clusterId}-`) && !name.endsWith("alive"),
+  );
+
+describe("retention", () => {
+  it.each(["restores", "full backups"])(
+    "keeps the history through 40 %s in 10 hours",
+    async (what) => {
+      let store = await wrote(await wrote(await wrote(new BackedUpStore({ backupsKept: 12 }))));
+      for (let count = 0; count < 40; count++) {
+        store.target.nowMs += hour / 4;
+        if (what === "restores") store = await store.restored();
+        await (await wrote(store)).backUp(true);
+      }
+      expect((await store.load({ until: { kind: "revision", revision: 2 } })).revision).toBe(2);
+      if (what === "full backups") expect(store.target.revisions.length).toBeLessThanOrEqual(24);
+    },
+  );
+
+  it("does not grow with the number of deploys", async () => {
+    let store = await wrote(new BackedUpStore());
+    const counts: number[] = [];
+    for (let count = 0; count < 40; count++) {
+      store.target.nowMs += hour;
+      store = await wrote(await store.restored());
+      counts.push(store.target.files.size);
+    }
+    expect(counts[39]).toBe(counts[19]);
+  });
+
+  it("deletes earlier lines and their unchanged copies, and no other store", async () => {
+    const first = await wrote(new BackedUpStore());
+    const drill = await first.restored();
+    await drill.backUp();
+    const store = await wrote(await (await wrote(first)).restored());
+    const stranger = await wrote(new BackedUpStore({}, { target: first.target }));
+    await recordChoice(first.target.open(), { cluster: store.clusterId, nowMs: 0 });
+    for (let count = 0; count < 4; count++) {
+      await store.after(day, 1);
+      expect((await store.load()).backup.line).toBe(store.clusterId);
+    }
+    expect([first, drill, stranger].map((one) => namesOf(one).length)).toEqual([0, 0, 3]);
+  });
+
+  it("keeps the side of a fork that was not chosen, and the choice", async () => {
+    const old = await wrote(new BackedUpStore());
+    let store = await wrote(await old.restored());
+    await wrote(old);
+    await recordChoice(old.target.open(), { cluster: store.clusterId, nowMs: 0 });
+    for (let count = 0; count < 5; count++) {
+      store = await wrote(await store.restored());
+      await store.after(day, 1);
+    }
+    expect((await store.load({ cluster: old.clusterId })).revision).toBe(2);
+  });
+
+  it.each([
+    { backupsKept: 1, skewMs: 0 },
+    { backupsKept: 3, skewMs: 0 },
+    { backupsKept: 3, skewMs: 400 * day },
+  ])(
+    "of a staging copy with %o deletes nothing of an idle store",
+    async ({ backupsKept, skewMs }) => {
+      const earlier = await wrote(new BackedUpStore({ backupsKept: 3 }));
+      earlier.target.nowMs += hour;
+      const production = await wrote(await earlier.restored());
+      earlier.target.nowMs += 4 * hour;
+      await wrote(production);
+      const staging = Object.assign(await production.restored(), { skewMs });
+      staging.start({ backupsKept });
+      for (let count = 0; count < 60; count++) {
+        const names = [earlier, production].flatMap(namesOf);
+        await (await wrote(staging)).backUp(true);
+        expect([earlier, production].flatMap(namesOf)).toEqual(names);
+        await production.after(hour);
+      }
+      expect(production.target.objects("alive")).toHaveLength(1);
+      await staging.after(3 * day, 1);
+      expect(namesOf(production)).toEqual([]);
+    },
+  );
+
+  it("that is left to a lifecycle rule renews an unchanged backup daily", async () => {
+    const store = await wrote(new BackedUpStore({ backupsKept: 0 }));
+    for (let count = 0; count < 50; count++) await store.after(hour);
+    expect(store.target.revisions).toEqual([1, 1, 1]);
+  });
+});
