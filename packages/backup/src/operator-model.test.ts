@@ -68,7 +68,7 @@ class Operator {
   #waiting: Machine[] = [];
   #tips: Tip[] = [];
   /** What `backUp` has promised. */
-  #points: { revision: number; history: History; cluster: string }[] = [];
+  #points: { revision: number; atMs: number; history: History; cluster: string }[] = [];
   #count = 0;
 
   constructor(given: { backupLagMs: number; backupsKept: number }) {
@@ -127,7 +127,13 @@ class Operator {
     const revision = await store.backUp();
     const [name] = [...store.target.files.keys()].filter((one) => /log$|shot$/.test(one)).slice(-1);
     const line = name!.split("-")[3]!;
-    this.#points.push({ revision, history, cluster: line.includes("_") ? line : `${line}_0` });
+    const atMs = store.target.nowMs + store.skewMs;
+    this.#points.push({
+      revision,
+      atMs,
+      history,
+      cluster: line.includes("_") ? line : `${line}_0`,
+    });
     const rivals = this.#tips.filter(
       (tip) => ![tip.history, ...tip.replaced].some((part) => holds(history, part)),
     );
@@ -135,6 +141,8 @@ class Operator {
   }
 
   async #wait(hours: number): Promise<void> {
+    // A directory whose own backups have expired cannot show that it went back, and only competes.
+    if (!this.#keepsAll) this.#waiting = this.#waiting.filter(({ goesBack }) => !goesBack);
     for (let count = 0; count < hours; count++) {
       this.#first.target.nowMs += hour;
       for (const { store } of this.#running) await store.after(0);
@@ -152,8 +160,9 @@ class Operator {
 
   async #undo(pick: number, skewMs: number): Promise<void> {
     if (!this.#keepsAll || this.#tips.length > 1) return;
-    const { revision, history, cluster } = one(this.#points, pick)!;
-    await this.#restore({ until: { kind: "revision", revision }, cluster }, history, skewMs, true);
+    const { revision, atMs, history, cluster } = one(this.#points, pick)!;
+    const until = pick < 500 ? { kind: "revision", revision } : { kind: "time", atMs };
+    await this.#restore({ until, cluster }, history, skewMs, true);
   }
 
   async #start(machine: Machine | undefined): Promise<void> {
@@ -220,5 +229,5 @@ it("after each event of an operator's history, a restore has the right data or n
     }
     await operator.checkRunning();
   });
-  await fc.assert(property, { numRuns: Number(process.env.RUNS ?? repeats(60)) });
-}, 500_000);
+  await fc.assert(property, { numRuns: repeats(100) });
+}, 300_000);

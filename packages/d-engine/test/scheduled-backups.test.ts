@@ -73,7 +73,7 @@ describe("scheduled backups into a directory", () => {
   it("fall back from a damaged latest backup only on request", async () => {
     await runBriefly("data", "a", { backupLagMs: 0 });
     await runBriefly("data", "b", { backupLagMs: 0 });
-    const [older, latest] = names().map((name) => join(backupTo, name));
+    const [older, latest] = finished().map((name) => join(backupTo, name));
     writeFileSync(latest!, readFileSync(latest!).subarray(0, -1));
     const refused = await command({}, "snapshot", "restore", backupTo, "--data-dir", at("new"));
     expect(refused.err).toContain(`add --skip-damaged to try ${older}`);

@@ -184,6 +184,15 @@ describe("a restored store", () => {
     },
   );
 
+  it("does not take over if it is first started after its parent has expired", async () => {
+    const parent = await wrote(new BackedUpStore({ backupsKept: 1 }));
+    const [forgotten, store] = [await parent.restored(), await wrote(await parent.restored())];
+    await store.after(24 * hour);
+    await forgotten.backUp();
+    expect(await latestId(store)).toBe(store.clusterId);
+    expect(isForked(await wrote(forgotten))).toBe(true);
+  });
+
   it("is pointed out if it has no backup, or if it only went back", async () => {
     const parent = await wrote(await wrote(new BackedUpStore()));
     await (await parent.restored({ until: { kind: "revision", revision: 1 } })).backUp();

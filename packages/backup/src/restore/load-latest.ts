@@ -1,19 +1,18 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { PageStore, StoreOrigin } from "@d-engine/core/internal";
 import {
-  hasRevision,
   isWithin,
   pointText,
   type RestoreLimit,
   type RestorePlan,
   restorePlans,
-  selectorOf,
 } from "../catalog/choose-backup.js";
-import { type Catalog, readCatalog, type StoredStore } from "../catalog/stored-store.js";
-import { isWhole, Succession } from "../catalog/succession.js";
+import { type Catalog, readCatalog } from "../catalog/stored-store.js";
+import { Succession } from "../catalog/succession.js";
 import type { BackupKey } from "../format/backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
+import { doubtAbout } from "./doubt-about.js";
 import { loadRestorable, type Restorable } from "./load-restorable.js";
 
 export interface LatestOptions {
@@ -60,7 +59,8 @@ export async function loadLatest(
       if (head !== undefined && compareProgress(head, plan.store.head!) > 0) continue;
     }
     const succession = new Succession(catalog);
-    warnOfOtherLines(plan.store, succession, catalog, options);
+    const doubt = doubtAbout(plan.store, { ...options, succession, catalog });
+    if (doubt !== undefined) options.warn(doubt);
     const { current } = succession;
     const isLatest =
       options.until === undefined &&
@@ -70,49 +70,11 @@ export async function loadLatest(
     const origin = {
       ...originOf(catalog, plan, nowMs),
       held,
+      target: options.target.describe(""),
       isLatest,
       isChosen: current.length > 1,
     };
     return { backup: plan.backup, state, origin };
-  }
-}
-
-/** Warns if the user may have meant another line than `line`. */
-function warnOfOtherLines(
-  line: StoredStore,
-  succession: Succession,
-  catalog: Catalog,
-  { until, cluster, warn }: LatestOptions,
-): void {
-  if (cluster) return;
-  const unsaved = [...catalog.values()].find(
-    ({ head, homes, links }) => !head && homes[0] && links.some(({ other }) => other === line.id),
-  );
-  if (unsaved !== undefined && until === undefined) {
-    warn(
-      `the store ${unsaved.id} came after this one, but has no backup; any writes to it are not restored`,
-    );
-  }
-  const edges = succession.edgesOf(line);
-  const advice = (other: StoredStore) =>
-    `to restore from that store, add --cluster ${selectorOf(other, catalog)}`;
-  if (until?.kind === "revision") {
-    const { revision } = until;
-    const held = succession.holdings(line);
-    const twin = [...catalog.values()].find(
-      (one) =>
-        one !== line &&
-        hasRevision(one, revision) &&
-        revision > (held.get(one) ?? one.birth.revision) &&
-        one.clusterId === line.clusterId,
-    );
-    if (twin) warn(`a copy of this store has a different revision ${revision}; ${advice(twin)}`);
-  } else if (until === undefined && !line.hasWrites) {
-    const { to } = edges.find((edge) => edge.relation === "replaces" && isWhole(edge)) ?? {};
-    if (to?.head === undefined) return;
-    warn(
-      `this store went back to an earlier state, and replaced one that ends at ${pointText(to.head)}; ${advice(to)}`,
-    );
   }
 }
 

@@ -34,8 +34,8 @@ export interface BackupSettings {
    */
   readonly backupIntervalMs?: number;
   /**
-   * How many of the newest full backups to keep, with the writes after them. 0 never deletes
-   * anything.
+   * How many of the newest full backups to keep, with the writes after them. Extra backups, as after
+   * a restore, do not shorten the history below this many intervals. 0 never deletes anything.
    * @defaultValue 24
    */
   readonly backupsKept?: number;

@@ -20,20 +20,32 @@ export interface FoundLine {
 }
 
 /** Returns the line that the node's directory continues, or a new one (rule: backup-succession). */
-export async function findLine(catalog: Catalog, node: BackedUpNode): Promise<FoundLine> {
+export async function findLine(
+  catalog: Catalog,
+  node: BackedUpNode,
+  shown: string,
+): Promise<FoundLine> {
   const [opening, authors, place] = [node.opening(), node.authors(), await node.place()];
   const lines = [...catalog.values()]
     .filter((line) => line.clusterId === node.clusterId && (line.head ?? line.homes[0]))
     .sort((a, b) => b.generation - a.generation);
   const ends = new Map<StoredStore, LineEnd>();
-  for (const line of lines) ends.set(line, await findEnd(line, node));
+  const recorded = [...catalog.values()].flatMap(({ links }) => links);
+  for (const line of lines) {
+    // Retention may have deleted the end of a line, but not the links that name it.
+    const isAhead = recorded.some(
+      ({ other, upTo }) => other === line.id && compareProgress(upTo, opening) > 0,
+    );
+    ends.set(line, isAhead ? "ahead" : await findEnd(line, node));
+  }
   const isInLog = (line: StoredStore) => ends.get(line) === "held";
   // A cluster that is wiped and bootstrapped again has the same id, but other authors.
   const kin = lines.filter(
     (line) => isInLog(line) || line.objects.some(({ author }) => authors.includes(author)),
   );
   if (kin.length === 0) {
-    return firstLine(catalog, node, lines.length === 0 ? node.clusterId : newBranch(node));
+    const isTaken = lines.length > 0 || recorded.some(({ other }) => other === node.clusterId);
+    return firstLine(catalog, node, isTaken ? newBranch(node) : node.clusterId, shown);
   }
   const here = kin.filter((line) => !isOfAnotherCopy(line, node.author, place));
   const own = here.find(isInLog) ?? (ends.get(here[0]!) === "unknown" ? here[0] : undefined);
@@ -79,7 +91,7 @@ function isOfAnotherCopy({ homes }: StoredStore, author: string, place: string):
   return own.length > 0 && own.every((home) => home.place !== place);
 }
 
-function firstLine(catalog: Catalog, node: BackedUpNode, id: string): FoundLine {
+function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: string): FoundLine {
   const { origin } = node;
   if (origin === undefined) return { id, birth: NO_PROGRESS, links: [] };
   const { held, firstRevision: revision = 0 } = origin;
@@ -91,11 +103,19 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string): FoundLine 
   if (parent !== undefined) {
     return { id, birth, origin, links: linksOf(catalog, { ...origin, parent }) };
   }
+  const { current } = new Succession(catalog);
+  if (origin.target === shown) {
+    // The parent has expired, so this directory holds nothing of the lines that are left.
+    return {
+      id,
+      birth,
+      origin,
+      links: current.map((line) => linkTo(catalog, "continues", line, NO_PROGRESS)),
+    };
+  }
+  const isFromFile = held === undefined && !node.hasWrites(revision, node.opening().revision);
   // Without a common position, only the time shows that a store has not just moved to this target.
-  const earlier = new Succession(catalog).current.filter(
-    ({ head }) =>
-      !node.hasWrites(revision, node.opening().revision) || head!.atMs <= origin.restoredAtMs,
-  );
+  const earlier = current.filter(({ head }) => isFromFile || head!.atMs <= origin.restoredAtMs);
   return { id, birth, origin, links: earlier.map((line) => linkTo(catalog, "follows", line)) };
 }
 

@@ -43,6 +43,7 @@ export class Listings {
   /** When `#others` last changed. */
   #changedMs = Number.NEGATIVE_INFINITY;
   #listedMs: number | undefined;
+  #wholeMs = 0;
   #quietMs = LISTING_MS_MAX;
   #hasUploaded = false;
 
@@ -78,7 +79,7 @@ export class Listings {
     const before = continuous?.end;
     const catalog = await this.#read(target, undefined);
     const state = await node.catchUp(signal);
-    await line.find(catalog);
+    await line.find(target, catalog);
     this.#ownUpTo ??= node.opening();
     continuous?.check(target, line.in(catalog), before);
     this.#schedule(catalog);
@@ -99,9 +100,13 @@ export class Listings {
   }
 
   async #read(target: BackupTarget, from: string | undefined): Promise<Catalog> {
+    const nowMs = this.#setup.clock.nowMs();
+    // A store whose clock is behind writes names that only a whole listing shows.
+    if (nowMs - this.#wholeMs >= LISTING_MS_MAX) this.#remembered = undefined;
     const after = this.#remembered && from?.slice(0, -1);
+    if (after === undefined) this.#wholeMs = nowMs;
     const older = after ? this.#remembered!.filter(({ name }) => name <= after) : [];
-    this.#listedMs &&= this.#setup.clock.nowMs();
+    if (this.#listedMs !== undefined) this.#listedMs = nowMs;
     this.#hasUploaded = false;
     try {
       const listed = await target.list(after);

@@ -38,10 +38,10 @@ export class OwnLine {
   }
 
   /** Call with each listing. The first one decides. */
-  async find(catalog: Catalog): Promise<void> {
+  async find(target: BackupTarget, catalog: Catalog): Promise<void> {
     if (this.#line !== undefined) return;
     const { node, logger } = this.#setup;
-    const line = await findLine(catalog, node);
+    const line = await findLine(catalog, node, target.describe(""));
     // A deposed leader would take the uploads of the next one for another history.
     if (!node.leads()) throw new EngineError("NOT_LEADER", "only the leader takes backups");
     this.#line = line;
@@ -80,7 +80,8 @@ export class OwnLine {
       endings.push({ kind: "home", place: await node.place(), policy });
     }
     const facts = this.#facts(store, birth);
-    const atMs = Math.max(facts.atMs, (home?.atMs ?? 0) + 1);
+    // The backup stays the last name of a sorted listing.
+    const atMs = Math.max((backup ?? facts).atMs - 1, (home?.atMs ?? 0) + 1);
     const records = endings.map((ending) => named({ ...facts, atMs }, ending));
     if (backup !== undefined) records.push(...this.#quietOf(backup, store, birth));
     for (const record of records) await writeRecord(target, record);

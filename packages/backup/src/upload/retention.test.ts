@@ -15,15 +15,27 @@ describe("retention", () => {
     "keeps the history through 40 %s in 10 hours",
     async (what) => {
       let store = await wrote(await wrote(await wrote(new BackedUpStore({ backupsKept: 12 }))));
+      const atMs = store.target.nowMs - 1;
       for (let count = 0; count < 40; count++) {
         store.target.nowMs += hour / 4;
         if (what === "restores") store = await store.restored();
         await (await wrote(store)).backUp(true);
       }
-      expect((await store.load({ until: { kind: "revision", revision: 2 } })).revision).toBe(2);
+      expect((await store.load({ until: { kind: "time", atMs } })).revision).toBe(2);
       if (what === "full backups") expect(store.target.revisions.length).toBeLessThanOrEqual(24);
     },
   );
+
+  it("is pointed out by a restore to a time whose writes have expired", async () => {
+    const first = await wrote(
+      await wrote(new BackedUpStore({ backupsKept: 1, backupDaysKept: 3 })),
+    );
+    const atMs = first.target.nowMs;
+    first.target.nowMs += day;
+    await (await wrote(await first.restored())).after(day, 1);
+    expect((await first.load({ until: { kind: "time", atMs } })).revision).toBe(1);
+    expect(first.lines.at(-1)).toContain("no longer kept");
+  });
 
   it("does not grow with the number of deploys", async () => {
     let store = await wrote(new BackedUpStore());

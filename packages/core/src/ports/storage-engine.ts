@@ -22,7 +22,7 @@ export interface NodeIdentity {
   readonly origin?: StoreOrigin | undefined;
 }
 
-/** Where a restored store came from (rule: backup-ancestry). */
+/** Where a restored store came from (rule: backup-succession). */
 export interface StoreOrigin {
   /**
    * When the restore chose its backup, in Unix milliseconds. It is at least the time of the last
@@ -33,6 +33,8 @@ export interface StoreOrigin {
   readonly parent?: string | undefined;
   /** The state of `parent` that was restored, if it came whole from a backup target. */
   readonly held?: { readonly revision: number; readonly authRevision: number } | undefined;
+  /** The path or URL of that target. */
+  readonly target?: string | undefined;
   /** Whether the restore was meant to lose no write. Otherwise, the store has gone back. */
   readonly isLatest?: boolean | undefined;
   /** Whether an operator chose `parent` among stores that competed. */

@@ -180,7 +180,7 @@ export const SECTIONS = {
       "after a day",
     backupsKept:
       "number of the newest full backups to keep, together with the writes that followed them; " +
-      "0 keeps everything",
+      "extra backups do not shorten the history below this many intervals; 0 keeps everything",
     backupDaysKept: "number of days for which the last backup of each day (UTC) is also kept",
     backupKey:
       "secret of at least 16 characters that encrypts everything in the backup target; best set" +

@@ -145,6 +145,7 @@ describe("restoreDirectory", () => {
       const { identity } = await restoreDirectory({ file, dataDir, nodeId, initialCluster });
       expect(identity.origin).toEqual({
         restoredAtMs: expect.closeTo(Date.now(), -6),
+        firstRevision: 10 + RESTORED_REVISION_GAP,
         provisionalRevision: 10 + RESTORED_REVISION_GAP,
       });
       const storage = await nodeFileStorage(dataDir).open({ createIdentity: () => identity });

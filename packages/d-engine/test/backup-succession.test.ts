@@ -1,0 +1,76 @@
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { queue } from "@d-engine/jobs";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { checkHealth } from "../src/console.js";
+import { SharedEngine } from "../src/index.js";
+import { command, keptLines, restoredKeys } from "./backup-tools.js";
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "backup-succession-"));
+});
+afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+const at = (name: string) => join(folder, name);
+
+/** Starts an engine, and backs up these new keys. */
+async function started(name: string, ...keys: string[]): Promise<SharedEngine> {
+  const settings = { backupTo: at("backups"), restoreIfEmpty: true, logger: keptLines().logger };
+  const engine = await SharedEngine.start(at(name), settings);
+  for (const key of keys) await engine.client().put(key, "");
+  await engine.admin.backUp();
+  return engine;
+}
+
+async function restored(name: string, ...flags: string[]): Promise<string> {
+  return Object.keys(await restoredKeys({}, at("backups"), at(name), ...flags)).join();
+}
+
+it("a deploy that overlaps an idle worker is no fork", async () => {
+  await using old = await started("old", "a");
+  await using next = await started("next", "b");
+  const mails = queue(old.client(), "mails");
+  const worker = mails.work(async () => undefined);
+  await expect.poll(async () => (await old.admin.backUp()).revision).toBeGreaterThan(1);
+  await worker.close();
+  await old.close();
+  await next.admin.backUp();
+  expect((await checkHealth(next)).problems).toEqual([]);
+  expect(await restored("third")).toBe("a,b");
+});
+
+it("both sides of a fork report it, and one command settles it", async () => {
+  await using old = await started("old", "a");
+  await using next = await started("next", "b");
+  await old.client().put("c", "");
+  for (const engine of [old, next]) {
+    await engine.admin.backUp();
+    expect((await checkHealth(engine)).problems).toMatchObject([
+      { severity: "error", area: "backup" },
+    ]);
+  }
+  expect((await command({}, "status", "--data-dir", at("old"))).out).toContain("snapshot choose");
+  await expect(started("third")).rejects.toThrow(/snapshot choose \S+backups'?"$/);
+  const { out } = await command({}, "snapshot", "list", at("backups"));
+  const [first = "", second = ""] = out.match(/(?<=--cluster )\w+/g)!;
+  expect((await command({}, "snapshot", "choose", at("backups"))).code).toBe(1);
+  await command({}, "snapshot", "choose", at("backups"), "--cluster", first);
+  expect([await restored("x"), await restored("y", "--cluster", second)]).toEqual(["a,c", "a,b"]);
+});
+
+it("an old copy of the directory becomes current, and a fresh copy gets its own line", async () => {
+  await (await started("data", "a")).close();
+  cpSync(at("data"), at("old"), { recursive: true });
+  await (await started("data", "b", "c")).close();
+  await (await started("old", "d")).close();
+  expect(await restored("x")).toBe("a,d");
+  const { out } = await command({}, "snapshot", "list", at("backups"));
+  expect(await restored("y", "--cluster", /(\w+) has been replaced/.exec(out)![1]!)).toBe("a,b,c");
+
+  cpSync(at("old"), at("staging"), { recursive: true });
+  await (await started("staging", "e")).close();
+  await (await started("old", "f")).close();
+  await expect(started("z")).rejects.toThrow("more than one store");
+});
