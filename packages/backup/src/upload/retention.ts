@@ -120,7 +120,7 @@ function recentLines(lines: readonly StoredStore[], nowMs: number): number {
 
 /** Version 0.4.0, whose lines have no home, says only once that it runs. */
 function isAlive({ alive, homes }: StoredStore, nowMs: number): boolean {
-  return alive !== undefined && (homes.length === 0 || nowMs - alive.atMs < ALIVE_MS);
+  return alive !== undefined && nowMs - alive.atMs < (homes.length === 0 ? 30 * dayMs : ALIVE_MS);
 }
 
 /** Data that has lost its records would look like that of another store. */
