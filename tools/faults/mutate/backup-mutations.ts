@@ -118,11 +118,11 @@ export const backupMutations: readonly Mutation[] = [
   },
   {
     name: "backup-continues-another-history",
-    breaks: "a series is continued only by its own log",
-    file: `${backups}/upload/continuous-backup.ts`,
-    find: "?.tag !== end.tag) continue;",
-    replace: "=== undefined) continue;",
-    tests: [`${backups}/upload/continuous-backup.test.ts`],
+    breaks: "a line is continued only by its own log",
+    file: `${backups}/upload/find-line.ts`,
+    find: "own.tag === position.tag",
+    replace: "true",
+    tests: [`${backups}/catalog/succession.test.ts`],
   },
   {
     name: "backup-renewal-dropped",
@@ -274,7 +274,7 @@ export const backupMutations: readonly Mutation[] = [
     file: `${backups}/upload/find-line.ts`,
     find: "home.place !== place",
     replace: "false",
-    tests: [`${backups}/operator-model.test.ts`],
+    tests: [`${backups}/catalog/succession.test.ts`],
   },
   {
     name: "backup-set-back-unnoticed",

@@ -237,6 +237,23 @@ describe("a directory that was set back", () => {
   );
 });
 
+describe("a copied directory", () => {
+  it("never writes to the original's line", async () => {
+    const store = await wrote(new BackedUpStore());
+    expect(await latestId(await wrote(await store.copied()))).toMatch(`${store.clusterId}_`);
+    expect(store.target.objects("piece")).toEqual([]);
+  });
+
+  it("starts a line if it has overtaken the backups with other writes", async () => {
+    const store = await wrote(new BackedUpStore());
+    const earlier = Object.assign(await store.copied(), { place: store.place });
+    await wrote(store);
+    for (let count = 0; count < 3; count++) earlier.put("offline");
+    earlier.start();
+    expect(await latestId(await wrote(earlier))).toMatch(`${store.clusterId}_`);
+  });
+});
+
 describe("a clone of a whole disk", () => {
   it.each([0, 60_000])("is a fork if the original writes after %i ms", async (waitMs) => {
     const store = await wrote(new BackedUpStore());
