@@ -25,6 +25,7 @@ import type { LogCounters } from "./log/log-counters.js";
 import type { CoveringSnapshot } from "./log/reconcile-snapshot.js";
 import { type FilePageStore, openPageStore } from "./pages/file-page-store.js";
 import { listPageFiles } from "./pages/find-checkpoint.js";
+import { finishCheckpoint } from "./pages/finish-checkpoint.js";
 import type { PageContext } from "./pages/page-context.js";
 import { type FileSnapshotStore, openSnapshotStore } from "./snapshots/file-snapshot-store.js";
 import { refuseOrphans } from "./snapshots/find-snapshots.js";
@@ -75,8 +76,7 @@ export class FileStorage implements StorageEngine {
       const { identity } = file;
       const onNotice = options.onNotice ?? (() => undefined);
       const snapshots = await openSnapshotStore(this.#snapshotContext, onNotice);
-      const pages = await this.#openPages(file, options, onNotice);
-      const log = await openFileLog(this.#context, options, newestOf(snapshots, pages));
+      const { pages, log } = await this.#recover(file, snapshots, options);
       // Record the incarnation last, so that a failed open is not counted.
       const starts = await this.#countStart(identity, onNotice, log);
       opened = new OpenedFileStorage({ identity, log, snapshots, pages, starts, lock });
@@ -89,6 +89,29 @@ export class FileStorage implements StorageEngine {
       await (opened?.close() ?? lock.release());
       throw this.#asDiskFull(error);
     }
+  }
+
+  async #recover(
+    file: IdentityFile,
+    snapshots: FileSnapshotStore,
+    options: OpenStorageOptions,
+  ): Promise<Pick<OpenedParts, "pages" | "log">> {
+    const pages = await this.#openPages(file, options, options.onNotice ?? (() => undefined));
+    const log = await openFileLog(this.#context, options, newestOf(snapshots, pages));
+    let isNewest = false;
+    try {
+      isNewest =
+        !pages?.isConverted ||
+        !(await finishCheckpoint(this.#pageContext, pages.listing, log.recovered));
+    } finally {
+      if (!isNewest) await log.close();
+    }
+    if (isNewest) return { pages, log };
+    options.onNotice?.(
+      `${this.#pageContext.directory} lacked its newest root; restored it from its copy`,
+    );
+    // That root has the highest number, so this happens only once.
+    return await this.#recover(file, snapshots, options);
   }
 
   #usesPages({ usesPages }: OpenStorageOptions): boolean {
@@ -152,8 +175,8 @@ export class FileStorage implements StorageEngine {
   async #create(options: OpenStorageOptions, lock: DirectoryLock): Promise<IdentityFile> {
     lock.assertMayCreate?.();
     await refuseOrphans(this.#snapshotContext);
-    const { root } = await listPageFiles(this.#pageContext, () => undefined);
-    if (root !== undefined) {
+    const { root, pageFiles } = await listPageFiles(this.#pageContext, () => undefined);
+    if (root !== undefined || pageFiles.length > 0) {
       const what = "it belongs to a node, but the directory's identity is lost";
       throw pathDamage(this.#pageContext.directory, what);
     }

@@ -52,6 +52,10 @@ export class ObservedPages implements PageStore {
     return this.#store.bytes;
   }
 
+  get unusedBytes(): number {
+    return this.#store.unusedBytes;
+  }
+
   freeBytes(): number | undefined {
     return this.#store.freeBytes();
   }

@@ -14,8 +14,9 @@ import {
 import type { PageContext } from "./page-context.js";
 import { pagesName, type RootName, rootName } from "./page-names.js";
 import { PageReader } from "./page-reader.js";
-import { PageWriter, writingPages } from "./page-writer.js";
-import { asSnapshot, encodeRoot } from "./root-file.js";
+import { PageWriter, rewritePages, writingPages } from "./page-writer.js";
+import { encodeRootCopy, FOOTER_BYTES } from "./root-copy.js";
+import { asSnapshot, encodeRoot, rootBytes } from "./root-file.js";
 
 export interface PageStoreSetup {
   readonly context: PageContext;
@@ -26,6 +27,8 @@ export interface PageStoreSetup {
 /** Stores checkpoints in a directory. See `page-names.ts` for the files and for crashes. */
 export class FilePageStore implements PageStore {
   readonly crc32: Crc32;
+  /** The files that the directory had when it was opened. */
+  readonly listing: PageListing;
   readonly #context: PageContext;
   readonly #reader: PageReader;
   #raiseFormat: (() => Promise<void>) | undefined;
@@ -43,11 +46,16 @@ export class FilePageStore implements PageStore {
   readonly #leftovers: Set<string>;
   /** Roots whose writing failed. They may be durable, so they stay until a later one is. */
   #doubtful: string[] = [];
+  /** The newest committed file, unless it has a copy of a root or a root lists it. */
+  #fresh: number | undefined;
+  /** A copy of a root that `#files` counts already, but that may not be durable. */
+  #unwritten: { file: number; offset: number; bytes: Uint8Array } | undefined;
   #samples = 0;
   #isClosed = false;
 
   constructor(setup: PageStoreSetup, listing: PageListing, found: FoundCheckpoint | undefined) {
     this.crc32 = setup.context.crc32;
+    this.listing = listing;
     this.#context = setup.context;
     this.#reader = new PageReader(setup.context);
     this.#raiseFormat = setup.raiseFormat;
@@ -92,6 +100,14 @@ export class FilePageStore implements PageStore {
     return sum;
   }
 
+  get unusedBytes(): number {
+    let sum = 0;
+    for (const [file, bytes] of this.#files) {
+      if (file < (this.#root?.number ?? 0) && !this.#rooted.has(file)) sum += bytes;
+    }
+    return sum;
+  }
+
   freeBytes(): number | undefined {
     return this.#context.fileSystem.freeBytes?.(this.#context.directory);
   }
@@ -124,6 +140,7 @@ export class FilePageStore implements PageStore {
       committed: (bytes) => {
         if (!this.#isClosed) this.#reader.openAhead([file]);
         this.#files.set(file, bytes);
+        this.#fresh = file;
       },
       closed: async (isCommitted) => {
         this.#writing.delete(file);
@@ -145,9 +162,9 @@ export class FilePageStore implements PageStore {
       sizes.set(file, bytes);
       this.#rooted.add(file);
     }
+    const bytes = await this.#writeCopy(lastIncluded, sizes, content);
     const root = { number: this.#nextNumber(), lastIncluded };
     const name = rootName(root);
-    const bytes = encodeRoot(sizes, content, this.crc32);
     try {
       await writingPages(`${directory}/${name}`, () => {
         return replaceSmallFile(fileSystem, directory, name, bytes);
@@ -162,7 +179,47 @@ export class FilePageStore implements PageStore {
     this.#doubtful = [];
     this.#root = root;
     this.#content = undefined;
-    this.#rooted = new Set(files);
+    this.#rooted = new Set(sizes.keys());
+  }
+
+  /**
+   * Appends a copy of a root to the checkpoint's new page file, or creates a file for it if no page
+   * has changed. Adds the copy to `sizes`, and resolves to the root.
+   */
+  async #writeCopy(
+    lastIncluded: LogId,
+    sizes: Map<number, number>,
+    content: readonly Uint8Array[],
+  ): Promise<Uint8Array> {
+    // After a failed append, only repeating it gives the file a known size.
+    if (sizes.has(this.#unwritten?.file ?? 0)) await this.#appendCopy();
+    const writer = sizes.has(this.#fresh ?? 0) ? undefined : this.create();
+    const file = writer?.file ?? this.#fresh!;
+    const offset = sizes.get(file) ?? 0;
+    sizes.set(file, offset + rootBytes(sizes.size + (writer ? 1 : 0), content) + FOOTER_BYTES);
+    const root = encodeRoot(sizes, content, this.crc32);
+    const bytes = encodeRootCopy(root, lastIncluded, this.crc32);
+    try {
+      if (writer === undefined) {
+        this.#files.set(file, offset + bytes.length);
+        this.#unwritten = { file, offset, bytes };
+        await this.#appendCopy();
+      } else {
+        await writer.write(bytes);
+        await writer.commit();
+        this.#rooted.add(file);
+      }
+    } finally {
+      this.#fresh = undefined;
+      await writer?.close();
+    }
+    return root;
+  }
+
+  async #appendCopy(): Promise<void> {
+    const { file, offset, bytes } = this.#unwritten!;
+    await rewritePages(this.#context, file, offset, bytes);
+    this.#unwritten = undefined;
   }
 
   hasGarbage(isNeeded: (file: number) => boolean): boolean {

@@ -12,6 +12,8 @@ export interface PageListing {
   readonly root: RootName | undefined;
   /** The names of all files that are ours. */
   readonly names: readonly string[];
+  /** The numbers of the page files, in ascending order. */
+  readonly pageFiles: readonly number[];
   readonly highestNumber: number;
 }
 
@@ -26,6 +28,7 @@ export async function listPageFiles(
   const exists = await checkDirectory(fileSystem, directory);
   const all = exists ? await naming("reading", directory, () => fileSystem.readdir(directory)) : [];
   const names: string[] = [];
+  const pageFiles: number[] = [];
   let root: RootName | undefined;
   let highestNumber = 0;
   for (const name of [...all].sort()) {
@@ -37,12 +40,17 @@ export async function listPageFiles(
     names.push(name);
     if (parsed.kind !== "temporary") highestNumber = parsed.number;
     if (parsed.kind === "root") root = parsed;
+    if (parsed.kind === "pages") pageFiles.push(parsed.number);
   }
-  return { exists, root, names, highestNumber };
+  return { exists, root, names, pageFiles, highestNumber };
 }
 
-/** Reads and verifies a root. @throws FileDamage */
-export async function readRoot(context: PageContext, name: RootName): Promise<FoundCheckpoint> {
+/** Reads and verifies a root, after `correct` has seen its bytes. @throws FileDamage */
+export async function readRoot(
+  context: PageContext,
+  name: RootName,
+  correct?: (bytes: Uint8Array) => void,
+): Promise<FoundCheckpoint> {
   const { directory, fileSystem, crc32 } = context;
   const path = `${directory}/${rootName(name)}`;
   return await naming("reading", path, async () => {
@@ -50,7 +58,9 @@ export async function readRoot(context: PageContext, name: RootName): Promise<Fo
     refuseWrongKind(path, status, "file");
     const file = await fileSystem.open(path, { access: "read", durable: false });
     try {
-      const root = decodeRoot(path, await readFully(file, 0, status?.bytes ?? 0), crc32);
+      const bytes = await readFully(file, 0, status?.bytes ?? 0);
+      correct?.(bytes);
+      const root = decodeRoot(path, bytes, crc32);
       return { number: name.number, lastIncluded: name.lastIncluded, ...root };
     } finally {
       await file.close();

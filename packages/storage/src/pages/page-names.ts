@@ -3,7 +3,8 @@ import type { LogId, LogIndex, Term } from "@d-engine/core";
 /**
  * File names in the `pages` directory. Both kinds take their numbers from one counter:
  *
- * - `NUMBER.pages`: pages and large values (`kv/pages/page-flush.ts`). It never changes.
+ * - `NUMBER.pages`: pages and large values (`kv/pages/page-flush.ts`). It may end with a copy of
+ *   a root (`root-copy.ts`), and never changes once a root lists it.
  * - `NUMBER-TERM-INDEX.root`: a checkpoint up to that entry (`root-file.ts`).
  * - `….tmp`: a root that was being written when its process exited.
  *

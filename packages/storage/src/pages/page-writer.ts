@@ -77,6 +77,25 @@ export class PageWriter implements PageFileWriter {
   }
 }
 
+/** Writes to a committed page file that no root lists yet, and syncs it. */
+export function rewritePages(
+  { directory, fileSystem }: PageContext,
+  file: number,
+  offset: number,
+  bytes: Uint8Array,
+): Promise<void> {
+  const path = `${directory}/${pagesName(file)}`;
+  return writingPages(path, async () => {
+    const handle = await fileSystem.open(path, { access: "readWrite", durable: false });
+    try {
+      if (bytes.length > 0) await handle.write(bytes, 0, bytes.length, offset);
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+  });
+}
+
 /** Runs a write, and reports a full disk as `DISK_FULL`, because the stored data is safe. */
 export async function writingPages(path: string, write: () => Promise<void>): Promise<void> {
   try {

@@ -16,13 +16,16 @@ export interface RootFile {
 const headBytes = 8;
 const entryBytes = 12;
 
+export function rootBytes(files: number, content: readonly Uint8Array[]): number {
+  return content.reduce((sum, piece) => sum + piece.length, headBytes + files * entryBytes);
+}
+
 export function encodeRoot(
   files: RootFile["files"],
   content: readonly Uint8Array[],
   crc32: Crc32,
 ): Uint8Array {
-  const listBytes = headBytes + files.size * entryBytes;
-  const bytes = new Uint8Array(content.reduce((sum, piece) => sum + piece.length, listBytes));
+  const bytes = new Uint8Array(rootBytes(files.size, content));
   const view = new DataView(bytes.buffer);
   view.setUint32(4, files.size, true);
   let at = headBytes;

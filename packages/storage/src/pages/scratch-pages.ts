@@ -17,7 +17,7 @@ export class ScratchPages {
   private constructor(context: PageContext) {
     this.#context = context;
     const highestNumber = SCRATCH_FILES_FROM - 1;
-    const listing = { exists: false, root: undefined, names: [], highestNumber };
+    const listing = { exists: false, root: undefined, names: [], pageFiles: [], highestNumber };
     this.store = new FilePageStore({ context, raiseFormat: undefined }, listing, undefined);
   }
 
