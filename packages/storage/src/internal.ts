@@ -31,4 +31,7 @@ export { replaceFileSync } from "./node/replace-file.js";
 export { fitsSocket } from "./node/socket-path.js";
 export { thisMachine } from "./node/this-machine.js";
 export { SCRATCH_FILES_FROM, SCRATCH_NAME } from "./pages/scratch-pages.js";
+export { correctBit } from "./repair/correct-bit.js";
+export type { StoredPages } from "./repair/stored-pages.js";
+export type { SurveyedCheckpoint } from "./repair/survey-checkpoint.js";
 export { errnoOf, isMissing, naming, storageError } from "./storage-errors.js";

@@ -25,12 +25,13 @@ export function reportLines(report: RepairReport): readonly string[] {
     const { index, term } = lastIncluded;
     lines.push(`snapshot   up to entry ${index} of term ${term}, ${isDamaged ? "damaged" : "ok"}`);
   }
-  lines.push(...checkpointLines(report));
+  lines.push(...checkpointLines(report), ...affectedLines(report));
   for (const { first, last } of shortened(readable)) {
     lines.push(`entries    ${first} to ${last.index} can be read, the last of term ${last.term}`);
   }
   if (readable.length > shownMax) lines.push(`           and ${readable.length - shownMax} more`);
-  if (lost !== undefined) {
+  const isPlaced = report.affected?.isRootLost !== true;
+  if (lost !== undefined && isPlaced) {
     const certain = Math.min(commitIndex, lost.to);
     const known =
       certain < lost.from ? "some may have been" : `up to ${certain} they certainly were`;
@@ -44,25 +45,51 @@ export function reportLines(report: RepairReport): readonly string[] {
   }
   if (state !== undefined) {
     const { last, revision, keys } = state;
-    lines.push(`left       ${keys} keys at revision ${revision}, up to entry ${last.index}`);
+    const position = isPlaced ? `, up to entry ${last.index}` : "";
+    lines.push(`left       ${keys} keys at revision ${revision}${position}`);
   }
   return lines;
 }
 
-function checkpointLines({ checkpoint, affected }: RepairReport): readonly string[] {
+function checkpointLines({ checkpoint }: RepairReport): readonly string[] {
   if (checkpoint === undefined) return [];
   const { index, term } = checkpoint.lastIncluded;
   const verdict = checkpoint.isDamaged ? "damaged" : "ok";
-  const lines = [`checkpoint up to entry ${index} of term ${term}, ${verdict}`];
-  if (affected === undefined) return lines;
-  const { keys, items, hasHistory, hasLeaseData, isLost } = affected;
+  return [`checkpoint up to entry ${index} of term ${term}, ${verdict}`];
+}
+
+function affectedLines({ affected }: RepairReport): readonly string[] {
+  if (affected === undefined) return [];
+  const { keys, items, hasHistory, hasLeaseData, isLost, older = [] } = affected;
   const label = isLost ? "lost      " : "affected  ";
   const shown = shortened(items);
-  lines.push(...shown.map((item) => `${label} ${keysText(item)}`));
+  const least = older.length > 0 ? "at least " : "";
+  const lines = shown.map(
+    (item) => `${label} ${item.kind === "range" ? least : ""}${keysText(item)}`,
+  );
   const more = shown.reduce((left, item) => left - (item.kind === "range" ? item.keys : 1), keys);
   if (more > 0) lines.push(`           and ${more} more keys; --json lists them`);
+  for (const range of shortened(older)) {
+    const text = keysText({ kind: "range", ...range });
+    lines.push(
+      `older      ${text}: puts and deletes after revision ${range.revision} may be missing`,
+    );
+  }
+  if (older.length > shownMax) {
+    lines.push(`           and ${older.length - shownMax} more ranges; --json lists them`);
+  }
+  if (affected.isRootLost) {
+    return [
+      ...lines,
+      "lost       the root of the newest pages, and all later writes; the last transaction may be incomplete",
+      "lost       users and roles, or their latest changes: authentication may be off after the repair",
+    ];
+  }
   const others = [...(hasHistory ? ["history"] : []), ...(hasLeaseData ? ["lease data"] : [])];
-  if (keys === 0) lines.push(`affected   no key, only ${others.join(" and ") || "unused data"}`);
+  if (keys + older.length === 0)
+    lines.push(
+      `affected   no key, only ${others.join(" and ") || "data that was found elsewhere"}`,
+    );
   else if (others.length > 0) lines.push(`affected   also ${others.join(" and ")}`);
   return lines;
 }
@@ -132,7 +159,10 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
   }
 }
 
-function goBack({ lost }: RepairReport): readonly string[] {
+function goBack({ lost, affected }: RepairReport): readonly string[] {
+  if (lost === undefined && affected?.isLost !== true) {
+    return ["No key is lost. To restart as a new single-node cluster, without history:"];
+  }
   if (lost === undefined) {
     return [
       "No other member has the damaged pages. A backup may have their data: d-engine snapshot inspect FILE.",

@@ -4,6 +4,7 @@ import type { AffectedKeys } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { jsonBytes } from "./printable.js";
+import { progressPrinter } from "./progress.js";
 import { recoveryOptions, reportLines } from "./repair-lines.js";
 import { requireOwner } from "./require-owner.js";
 import { RESCUE_ADVICE } from "./rescue-advice.js";
@@ -29,7 +30,7 @@ interface Done {
 export async function repairData(options: RepairCommandOptions, io: CliIo): Promise<ExitCode> {
   const { apply, reset, trustCopy } = options;
   if (apply || reset || trustCopy) await requireOwner(options.dataDir, "repair");
-  await using repair = await DataRepair.open(options.dataDir);
+  await using repair = await DataRepair.openWithProgress(options.dataDir, progressPrinter(io));
   const { report } = repair;
   if (!options.json) io.out(lines(reportLines(report)));
   const done = await act(repair, options);
@@ -81,7 +82,13 @@ function jsonReport(report: RepairReport, { salvaged, keptIn }: Done): object {
     ...others,
     nodeId: nodeId ?? null,
     damages: damages.map(({ file, offset, what }) => ({ file, offset: offset ?? null, what })),
-    ...(affected && { affected: { ...affected, items: affected.items.map(jsonKeys) } }),
+    ...(affected && {
+      affected: {
+        ...affected,
+        items: affected.items.map(jsonKeys),
+        older: affected.older?.map(jsonRange),
+      },
+    }),
     state: state ?? null,
     lost: lost ?? null,
     salvaged: salvaged ?? null,
@@ -91,8 +98,18 @@ function jsonReport(report: RepairReport, { salvaged, keptIn }: Done): object {
 
 function jsonKeys(item: AffectedKeys): object {
   if (item.kind !== "range") return { kind: item.kind, ...jsonBytes("key", item.key) };
-  const { kind, from, to, keys } = item;
-  return { kind, ...jsonBytes("from", from), ...(to ? jsonBytes("to", to) : { to: null }), keys };
+  return jsonRange(item);
+}
+
+function jsonRange({
+  from,
+  to,
+  ...others
+}: {
+  from: Uint8Array;
+  to: Uint8Array | undefined;
+}): object {
+  return { ...others, ...jsonBytes("from", from), ...(to ? jsonBytes("to", to) : { to: null }) };
 }
 
 function lines(texts: readonly string[]): string {

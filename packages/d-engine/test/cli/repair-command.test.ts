@@ -196,7 +196,7 @@ describe("d-engine repair", () => {
     await fill(40, 30);
     flip(join(dataDir, "identity.json"), 60);
     expect(await refusal()).toContain("identity.json is damaged at byte 0:");
-    expect(await report()).toMatchObject({ remedy: "salvage", nodeId: null, state: { keys: 40 } });
+    expect(await report()).toMatchObject({ remedy: "goBack", nodeId: null, state: { keys: 40 } });
     const backup = join(folder, "backup");
     expect(await repair("--salvage", backup)).toMatchObject({ code: 0, err: "" });
     dataDir = join(folder, "restored");

@@ -1,6 +1,6 @@
 import { countWork, invariant } from "@d-engine/core";
 import type { PageFlush } from "@d-engine/core/internal";
-import { type Address, type LargeValue, putAddress } from "./address.js";
+import { ADDRESS_BYTES, type Address, type LargeValue, putAddress } from "./address.js";
 import { copyBytes, getUint32 } from "./bytes.js";
 import type { Page } from "./page.js";
 import { FileBytes, type PageSpace } from "./page-space.js";
@@ -15,6 +15,9 @@ export interface FlushedTree {
  * Writes the changed pages of frozen trees, children first, and each large value before the first
  * leaf that refers to it. A page file is `MAGIC`, followed by these pages and values without any
  * framing. Only pointers give them a meaning.
+ *
+ * A branch has the only checksums of the children that are written with it. Where that is cheap,
+ * the file therefore ends with a copy of it, after its `branchCopyMark` (rule: root-copies).
  */
 export class TreeFlush implements PageFlush {
   readonly #space: PageSpace;
@@ -28,6 +31,7 @@ export class TreeFlush implements PageFlush {
   #before = 0;
 
   readonly #pages: { readonly page: Page; readonly isCold: boolean }[] = [];
+  readonly #copied: Page[] = [];
   readonly #values: LargeValue[] = [];
   readonly #added = new FileBytes();
   #isComplete = false;
@@ -75,12 +79,19 @@ export class TreeFlush implements PageFlush {
     for (const { root, isCold } of trees) {
       if (!root.isStored) yield* this.#write(root, isCold);
     }
+    for (const page of this.#copied) {
+      for (const bytes of [branchCopyMark(page), page.bytes.subarray(0, page.end)]) {
+        if (!this.#fits(bytes.length)) yield this.#takePiece();
+        this.#put(bytes, bytes.length);
+      }
+    }
     if (this.#filled > 0) yield this.#takePiece();
     this.#isComplete = true;
   }
 
   *#write(page: Page, isCold: boolean): Generator<Uint8Array, void> {
     let oldestFile = this.#file;
+    const start = this.#before + this.#filled;
     for (let i = 0; i < page.children.length; i++) {
       const child = page.children[i];
       if (child !== undefined && !child.isStored) yield* this.#write(child, isCold);
@@ -101,6 +112,8 @@ export class TreeFlush implements PageFlush {
     const from = this.#put(page.bytes, page.end);
     if (page.unstored !== undefined) putAddresses(page, offsets, this.#buffer, from);
     this.#seal(page, from);
+    const isWorthCopy = page.offset - start >= bytesPerCopiedByte * (page.end + ADDRESS_BYTES);
+    if (page.level > 0 && isWorthCopy) this.#copied.push(page);
     page.oldestFile = oldestFile;
     page.hasLargeValues = offsets.length > 0;
     this.#added.addPage(page);
@@ -138,6 +151,16 @@ export class TreeFlush implements PageFlush {
     return piece;
   }
 }
+
+/** Returns the bytes before the copy of a branch: its address, in file 0 to differ from a pointer. */
+export function branchCopyMark({ offset, length, crc }: Address): Uint8Array {
+  const mark = new Uint8Array(ADDRESS_BYTES);
+  putAddress(mark, 0, { file: 0, offset, length, crc });
+  return mark;
+}
+
+/** A branch is copied if this many times its size was written below it. Copies count as garbage. */
+const bytesPerCopiedByte = 24;
 
 /** Writes the addresses that a leaf's unstored values have got into a copy of it, or into itself. */
 function putAddresses(page: Page, offsets: readonly number[], bytes: Uint8Array, from: number) {

@@ -1,3 +1,4 @@
+import { stringToKey } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
 import { NO_BYTES, putVarint } from "./bytes.js";
 import { Cell, cellBytes } from "./cell.js";
@@ -104,8 +105,37 @@ export class Tree extends TreeReader {
 
   /** Ends a write, and splits the pages that it has overfilled. */
   finish(): void {
+    this.#splitFrom(0);
+  }
+
+  /** Adds a stored leaf without reading it. `from` lies above all other keys, but not above its own. */
+  appendLeaf(from: string, leaf: Page): void {
+    if (this.size === 0) {
+      this.space.release(this.top);
+      return this.setRoot(leaf);
+    }
+    const { cursor } = this;
+    let page = this.top.level === 0 ? this.#raiseRoot() : this.space.writable(this.top);
+    this.setRoot(page);
+    cursor.top = page.level;
+    for (; ; page = this.#ownChild(page, page.count - 1)) {
+      cursor.pages[page.level] = page;
+      cursor.indexes[page.level] = page.count - 1;
+      page.size += leaf.size;
+      if (page.level === 1) break;
+      page.sizes[page.count - 1]! += leaf.size;
+    }
+    this.#fit(page, cellBytes(from.length, POINTER_BYTES, 0));
+    page.inserted = page.count;
+    page.insertChild(page.count, stringToKey(from), leaf);
+    page.unlinkUnloaded();
+    this.#isInOrder = true;
+    this.#splitFrom(1);
+  }
+
+  #splitFrom(lowest: number): void {
     const { pages, top } = this.cursor;
-    for (let level = 0; level <= top && pages[level]!.end > this.#pageBytes; level++) {
+    for (let level = lowest; level <= top && pages[level]!.end > this.#pageBytes; level++) {
       if (pages[level]!.count < (level === 0 ? 2 : 4)) return;
       this.#split(level);
     }

@@ -6,25 +6,28 @@ import type { KvStateMachine } from "../kv-state-machine.js";
 import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
 import { numberKey } from "../pages/bytes.js";
 import { spanRange } from "../prefix-range.js";
-import type { CheckpointLosses } from "./checkpoint-losses.js";
-import type { RangeSet } from "./range-set.js";
+import type { KeyLosses } from "./key-losses.js";
+import type { LeaseSalvage } from "./lease-salvage.js";
+import type { StoreSalvage } from "./store-salvage.js";
 import type { StoredRoot } from "./stored-root.js";
 
 /**
  * Decides whether a command has the same effect on a salvaged store as it had on the whole one.
- * That includes the revision, which later commands compare: a delete of a key that may be lost
- * could or could not have advanced it. A put that reads nothing is always safe.
+ * A put that reads nothing is always safe, and so is a delete of one key. But if that key may be
+ * lost, it is unknown whether the revision advanced, so no later command may depend on revisions.
  */
 export class ReplayGuard {
-  readonly #losses: CheckpointLosses;
-  readonly #incompleteLeases: RangeSet;
+  readonly #losses: KeyLosses;
+  readonly #leases: LeaseSalvage;
   readonly #revision: number;
   /** The ID of the first implicit lease that was created after the checkpoint. */
   readonly #newLeasesFrom: number;
+  /** The last entry before which the revisions are certain. */
+  #revisionsKnownTo = Number.POSITIVE_INFINITY;
 
-  constructor(root: StoredRoot, losses: CheckpointLosses, incompleteLeases: RangeSet) {
+  constructor(root: StoredRoot, { losses, leases }: StoreSalvage) {
     this.#losses = losses;
-    this.#incompleteLeases = incompleteLeases;
+    this.#leases = leases;
     this.#revision = root.revision;
     const state = root.leaseParts.filter((part) => part.kind === "leaseState").at(-1);
     this.#newLeasesFrom = OWN_LEASE_IDS_FROM + (state?.clock.ownLeases ?? 0);
@@ -37,6 +40,7 @@ export class ReplayGuard {
 
   #depends(machine: KvStateMachine, index: LogIndex, step: WriteCommand | TxnOperation): boolean {
     const losses = this.#losses;
+    if (index > this.#revisionsKnownTo && readsRevisions(step)) return true;
     switch (step.kind) {
       case "put":
         if (this.#isDoubtful(machine, step.lease ?? 0, step.leaseAlias)) return true;
@@ -44,6 +48,8 @@ export class ReplayGuard {
       case "range":
         return (step.revision !== 0 && step.revision < this.#revision) || this.#readsLost(step);
       case "delete":
+        if (this.#readsLost(step)) this.#revisionsKnownTo = Math.min(this.#revisionsKnownTo, index);
+        return false;
       case "deleteRange":
       case "compareAndSwap":
       case "exchange":
@@ -52,10 +58,10 @@ export class ReplayGuard {
         if (step.compares.some((compare) => losses.mayHaveKeyIn(spanRange(compare)))) return true;
         return [...step.success, ...step.failure].some((one) => this.#depends(machine, index, one));
       case "leaseGrant": {
-        if (step.alias !== undefined) return !losses.leases.isEmpty;
+        if (step.alias !== undefined) return !this.#leases.damaged.isEmpty;
         // The store picks the first free ID from the entry's index on.
         const to = numberKey(step.id === 0 ? OWN_LEASE_IDS_FROM : step.id + 1);
-        return losses.leases.overlaps({ from: numberKey(step.id || index), to });
+        return this.#leases.damaged.overlaps({ from: numberKey(step.id || index), to });
       }
       case "leaseKeepAlive":
         // Only the permission to renew a lease depends on its keys.
@@ -83,15 +89,20 @@ export class ReplayGuard {
   #isLost(machine: KvStateMachine, given: number, alias: bigint | undefined): boolean {
     const id = machine.leaseNames.idOf(given, alias);
     if (machine.grantedLease(id) !== undefined) return false;
-    if (alias !== undefined) return !this.#losses.leases.isEmpty;
-    return id < this.#newLeasesFrom && this.#losses.isLeaseLost(id);
+    if (alias !== undefined) return !this.#leases.damaged.isEmpty;
+    return id < this.#newLeasesFrom && this.#leases.isLost(id);
   }
 
   /** Whether a lease, or one of its keys, may be lost. */
   #isDoubtful(machine: KvStateMachine, given: number, alias: bigint | undefined): boolean {
     if (this.#isLost(machine, given, alias)) return true;
     const id = machine.leaseNames.idOf(given, alias);
-    if (id === 0 || id >= this.#newLeasesFrom || this.#losses.keys === 0) return false;
-    return this.#incompleteLeases.hasLease(id) || this.#losses.unlistedLeases.hasLease(id);
+    if (id === 0 || id >= this.#newLeasesFrom || this.#losses.isEmpty) return false;
+    return this.#leases.mayLackKey(id);
   }
+}
+
+function readsRevisions(step: WriteCommand | TxnOperation): boolean {
+  if (step.kind === "txn") return step.compares.some(({ target }) => target.endsWith("Revision"));
+  return step.kind === "exchange" || step.kind === "range";
 }

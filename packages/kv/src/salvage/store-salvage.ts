@@ -1,108 +1,157 @@
 import type { LogIndex, StateSnapshot } from "@d-engine/core";
-import type { PageSource } from "@d-engine/core/internal";
+import { AuthState } from "../auth/auth-state.js";
 import { History } from "../history/history.js";
 import { KvStore } from "../kv-store.js";
-import { LeaseRestoration } from "../leases/lease-restoration.js";
-import { LeaseKeys, leaseIn } from "../leases/lease-trees.js";
-import { NUMBER_KEY_BYTES, numberAt, numberKey } from "../pages/bytes.js";
-import { Forest } from "../pages/forest.js";
+import { visibleLease } from "../leases/lease.js";
+import { Forest, type TreeName } from "../pages/forest.js";
 import { Pager } from "../pages/pager.js";
-import { lowestByte } from "../prefix-range.js";
 import { RecordParts } from "../records/record-parts.js";
-import { appendRecord } from "../records/tree-records.js";
 import { CheckpointRoot } from "../snapshot/checkpoint-root.js";
 import { withoutHistory } from "../snapshot/store-codec.js";
 import type { CheckpointLosses } from "./checkpoint-losses.js";
-import { RangeSet } from "./range-set.js";
-import { readableCells, readIntact } from "./readable-cells.js";
+import type { StoreVersion } from "./find-trees.js";
+import { KeyLosses } from "./key-losses.js";
+import { LeaseSalvage } from "./lease-salvage.js";
+import { type Patch, Patchwork } from "./patchwork.js";
+import { RecordSalvage } from "./record-salvage.js";
 import type { StoredRoot } from "./stored-root.js";
+import { type DamagedSource, StoredTree } from "./stored-tree.js";
+
+/** The keys that a patch has, including those listed as lost with their lease. */
+interface Tally {
+  readonly patch: Patch;
+  keys: number;
+  olderKeys: number;
+}
 
 /**
- * Copies what a damaged checkpoint still has into new trees. The history is dropped, and the
- * indexes of the leases are rebuilt. A key whose lease is lost is dropped, since it would otherwise
- * never expire.
+ * Builds a store from the readable parts of a damaged checkpoint, and fills its holes from older
+ * versions and the history (rule: repair-names-every-loss). The result has no history, and still
+ * refers to the old files.
  */
 export class StoreSalvage {
   readonly forest: Forest;
-  /** The IDs of the leases that have lost a key. */
-  readonly incompleteLeases = new RangeSet();
+  readonly losses = new KeyLosses();
+  readonly leases: LeaseSalvage;
 
-  readonly #source: PageSource;
-  readonly #root: StoredRoot;
-  readonly #losses: CheckpointLosses;
-  readonly #leases: LeaseRestoration;
-  readonly #leaseKeys: LeaseKeys;
-  #bytes = 0;
-  #keyBytes = 0;
+  readonly #source: DamagedSource;
+  readonly #root: StoredRoot | undefined;
+  readonly #records: Patchwork;
+  readonly #leases: Patchwork;
+  #revision: number;
 
-  /** `source` has the damaged checkpoint, and `target` gets the flushes of `forest`. */
-  constructor(source: PageSource, root: StoredRoot, losses: CheckpointLosses, target: PageSource) {
+  /** `source` must also read the flushes of `forest`. `root` is `undefined` if it is lost. */
+  constructor(source: DamagedSource, root: StoredRoot | undefined, damage: CheckpointLosses) {
     const pager = new Pager();
-    pager.attach(target);
+    pager.attach(source);
     this.forest = new Forest(pager);
     this.#source = source;
     this.#root = root;
-    this.#losses = losses;
-    this.#leases = new LeaseRestoration(this.forest);
-    this.#leaseKeys = new LeaseKeys(this.forest.trees.leaseKeys);
+    this.#revision = root?.revision ?? 0;
+    this.#records = new Patchwork(this.#tree("records"), this.#revision, damage.holes.records);
+    this.#leases = new Patchwork(this.#tree("leases"), this.#revision, damage.holes.leases);
+    this.leases = new LeaseSalvage(this.forest, root, damage);
   }
 
-  /** Copies one key or lease per step. `forest` may be flushed between steps. */
-  *copy(): Generator<void, void> {
-    yield* this.#copyRecords();
-    yield* this.#copyLeases();
-    if (this.#losses.keys > 0) yield* this.#findIncompleteLeases();
+  /** See `Patchwork.wants`. */
+  wants(file: number): boolean {
+    return this.#records.wants(file) || this.#leases.wants(file);
   }
 
-  /** Returns the root of the copy. Read it after one more flush. */
-  finish(lastApplied: LogIndex): StateSnapshot {
-    const { forest } = this;
-    const { revision, auth } = this.#root;
+  /** See `Patchwork.lacksBranchOf`. */
+  lacksBranchOf(file: number): boolean {
+    return this.#records.lacksBranchOf(file) || this.#leases.lacksBranchOf(file);
+  }
+
+  /** See `Patchwork.fill`. */
+  *fill(version: StoreVersion, file: number): Generator<void, void> {
+    if (this.#root === undefined) this.#revision = Math.max(this.#revision, version.revision);
+    for (const part of version.records) yield* this.#records.fill(part, file);
+    for (const part of version.leases) yield* this.#leases.fill(part, file);
+  }
+
+  /** Builds the trees from pages in `files`. `forest` may be flushed between steps. */
+  *build(files: Iterable<number>): Generator<void, void> {
+    const root = this.#root;
+    // Nothing cleans this store, so it is enough that no file ever counts as unused.
+    this.forest.space.open([...files].map((file) => [file, { bytes: 0, liveBytes: 2 ** 48 }]));
+    const records = new RecordSalvage(this.forest.trees.records, this.#records.finish());
+    yield* records.join();
+    if (root) yield* records.update(this.#tree("events")!, root.oldestEventRevision, root.revision);
+    yield* this.leases.collect(this.#leases.finish());
+    let tallies: Tally[] = [];
+    for (const [at, patch] of records.patches.entries()) {
+      if (patch.hole === undefined && root?.top("leaseKeys").size === 0) continue;
+      tallies.push(yield* this.#examine(records, patch));
+      if (records.patches[at + 1]?.hole === patch.hole) continue;
+      this.#report(tallies);
+      tallies = [];
+    }
+    yield* this.leases.index();
+    if (root && !this.losses.isEmpty) yield* this.leases.findIncomplete(this.#tree("leaseKeys")!);
+  }
+
+  /** Returns the root of the result. Read it after one more flush. */
+  finish(lastApplied: LogIndex, auth = this.#root?.auth ?? new AuthState()): StateSnapshot {
+    const [forest, revision] = [this.forest, this.#revision];
     const history = new History(forest, withoutHistory(revision));
-    const sizes = { bytes: this.#bytes, keyBytes: this.#keyBytes };
-    const contents = { forest, revision, auth, history, ...sizes, ...this.#leases.finish() };
+    // The sizes only serve quotas, and a restore counts them again.
+    const { bytes = 0, keyBytes = 0 } = this.#root ?? {};
+    const contents = { forest, revision, auth, history, bytes, keyBytes, ...this.leases.finish() };
     return new CheckpointRoot(new KvStore(contents), lastApplied);
   }
 
-  *#copyRecords(): Generator<void, void> {
-    const { space, trees } = this.forest;
+  /**
+   * Counts the keys of a patch, and attaches them to their leases. A key without its lease is
+   * dropped, or it would never expire. So is an older key with a granted lease: it may be a lock
+   * that was released.
+   */
+  *#examine(records: RecordSalvage, patch: Patch): Generator<void, Tally> {
+    const tree = this.forest.trees.records;
     const parts = new RecordParts();
-    for (const { cell, leaf } of readableCells(this.#source, this.#root.top("records"))) {
-      const { lease, large, bytes, from, to } = parts.readCell(cell, leaf);
-      const value =
-        large === undefined ? bytes.subarray(from, to) : readIntact(this.#source, large);
-      if (value !== undefined && !this.#losses.isLeaseLost(lease)) {
-        const { key } = cell;
-        appendRecord(trees.records, key, parts.setValue(space, value, 0, value.length, true));
-        this.#bytes += key.length + value.length;
-        this.#keyBytes += key.length;
-        if (lease !== 0) this.#leases.bind(lease, key);
+    const tally = { patch, keys: 0, olderKeys: 0 };
+    let cursor = tree.cursorAt(patch.from);
+    for (let has = cursor.settle(); has && cursor.cell().key < patch.to; yield) {
+      const cell = cursor.cell();
+      const { key } = cell;
+      const { lease, modRevision } = parts.readCell(cell, cursor.pages[0]!);
+      const isCurrent = records.isCurrent(patch, modRevision);
+      const mayReturn = isCurrent || visibleLease(lease) === 0;
+      if (lease === 0 || (mayReturn && this.leases.bind(lease, key))) {
+        this.#revision = Math.max(this.#revision, modRevision);
+        tally.keys++;
+        if (!isCurrent) tally.olderKeys++;
+        has = cursor.next();
+        continue;
       }
-      yield;
+      if (isCurrent || this.#root === undefined) {
+        this.losses.addWithoutLease(key);
+        tally.keys++;
+      }
+      tree.seek(key);
+      tree.remove();
+      cursor = tree.cursorAt(key);
+      has = cursor.settle();
+    }
+    return tally;
+  }
+
+  /** Reports the patches of one hole. The pointer to a lost page says how many keys it had. */
+  #report(tallies: readonly Tally[]): void {
+    const { hole } = tallies[0]!.patch;
+    if (hole === undefined) return;
+    const missing = tallies.reduce((left, { keys }) => left - keys, hole.cells);
+    if (missing > 0) this.losses.addMissing(hole, missing);
+    // A deleted key that has come back hides a missing one, which may be in any of the patches.
+    const mayHideLoss =
+      missing <= 0 && (!this.#root || tallies.some(({ olderKeys }) => olderKeys > 0));
+    for (const { patch, olderKeys: keys } of tallies) {
+      const { from, to, revision } = patch;
+      if (keys > 0 || mayHideLoss) this.losses.addOlder({ from, to, keys, revision });
     }
   }
 
-  *#copyLeases(): Generator<void, void> {
-    const { sessionLeases, leaseParts } = this.#root;
-    for (const { cell } of readableCells(this.#source, this.#root.top("leases"))) {
-      const lease = leaseIn(cell);
-      const isOrphan = lease.own && this.#leaseKeys.count(lease.id) === 0;
-      if (!isOrphan && !sessionLeases.has(lease.id) && !this.#losses.isLeaseLost(lease.id)) {
-        this.#leases.add({ kind: "lease", lease });
-      }
-      yield;
-    }
-    for (const lease of sessionLeases.values()) this.#leases.add({ kind: "lease", lease });
-    for (const part of leaseParts) this.#leases.add(part);
-  }
-
-  *#findIncompleteLeases(): Generator<void, void> {
-    for (const { cell } of readableCells(this.#source, this.#root.top("leaseKeys"))) {
-      const id = numberAt(cell.bytes, cell.keyFrom);
-      if (!this.#leaseKeys.has(id, cell.key.slice(NUMBER_KEY_BYTES))) {
-        this.incompleteLeases.add(numberKey(id), numberKey(id) + lowestByte);
-      }
-      yield;
-    }
+  #tree(name: TreeName): StoredTree | undefined {
+    return this.#root && new StoredTree(this.#source, this.#root.top(name));
   }
 }

@@ -12,6 +12,9 @@ import { corrupt } from "../snapshot/store-reader.js";
 /** The content of a `CheckpointRoot`. Unlike a restoration, decoding it reads no page. */
 export class StoredRoot {
   readonly revision: number;
+  readonly bytes: number;
+  readonly keyBytes: number;
+  readonly oldestEventRevision: number;
   readonly auth: AuthState;
   /** The leases of sessions, which a root repeats, by ID. */
   readonly sessionLeases = new Map<number, Lease>();
@@ -26,6 +29,10 @@ export class StoredRoot {
       const reader = new Reader((head ?? corrupt("has no trees")).value);
       this.#forest.decode(reader);
       this.revision = reader.uint64("revision");
+      this.bytes = reader.uint64("bytes");
+      this.keyBytes = reader.uint64("key bytes");
+      reader.uint64("oldest revision");
+      this.oldestEventRevision = reader.uint64("oldest event");
       for (const record of others) {
         if (authNamespaces.has(record.key[0]!)) auth.read(record);
         else this.#addLeasePart(leases.read(record));
@@ -35,6 +42,11 @@ export class StoredRoot {
       corrupt(`cannot be read: ${cause.message}`, cause);
     }
     this.auth = auth.finish();
+  }
+
+  /** The bytes that reading all trees takes. */
+  get liveBytes(): number {
+    return [...this.#forest.space.files.values()].reduce((sum, use) => sum + use.liveBytes, 0);
   }
 
   /** Returns the top page of a tree, which is not loaded. */

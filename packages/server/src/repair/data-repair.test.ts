@@ -50,7 +50,7 @@ describe("repair of corrupt data that has valid checksums", () => {
         what: expect.stringMatching(fault.what),
       });
       expect(report.remedy).toBe(remedy);
-      expect(report.lost === undefined).toBe(remedy === "mend");
+      expect(report.lost === undefined).toBe(remedy === "mend" || report.nodeId === undefined);
 
       const refusal = await tryStart(dataDir);
       if (fault.start === undefined) {
@@ -62,8 +62,8 @@ describe("repair of corrupt data that has valid checksums", () => {
       }
       if (fault.start === "none") expect(refusal).toHaveLength(SAMPLE_KEYS);
 
-      if (remedy === "salvage") expect(await salvagedKeys(dataDir)).toBe(keys);
-      else expect((await repairAndStart(dataDir)).started).toHaveLength(keys);
+      if (report.nodeId === undefined) expect(await salvagedKeys(dataDir)).toBe(keys);
+      expect((await repairAndStart(dataDir)).started).toHaveLength(keys);
     }),
   );
 

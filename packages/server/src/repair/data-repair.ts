@@ -1,6 +1,7 @@
-import { inspectSnapshot, restoreBackup, snapshotPieces } from "@d-engine/backup";
+import { snapshotPieces } from "@d-engine/backup";
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
+import { countKeys } from "@d-engine/kv/internal";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { makeRestored, newOrigin } from "../backups/restore-directory.js";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
@@ -8,7 +9,13 @@ import { forgetPendingJoin } from "../join/pending-join.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
 import type { LoadedState } from "./load-state.js";
-import type { LostEntries, ReadableContent, Remedy, RepairReport } from "./repair-report.js";
+import type {
+  LostEntries,
+  ReadableContent,
+  Remedy,
+  RepairProgress,
+  RepairReport,
+} from "./repair-report.js";
 
 /** The result of a repair. */
 export interface Repaired {
@@ -28,6 +35,7 @@ export class DataRepair implements AsyncDisposable {
   readonly report: RepairReport;
   readonly #repair: DirectoryRepair;
   readonly #loaded: LoadedState | undefined;
+  #onProgress: ((progress: RepairProgress) => void) | undefined;
 
   private constructor(repair: DirectoryRepair, report: RepairReport, loaded?: LoadedState) {
     this.#repair = repair;
@@ -43,12 +51,22 @@ export class DataRepair implements AsyncDisposable {
    *   data, `VERSION_MISMATCH` if a newer version wrote it, `STORAGE_PERMISSION_DENIED` if this
    *   user cannot read a file
    */
-  static async open(dataDir: string): Promise<DataRepair> {
+  static open(dataDir: string): Promise<DataRepair> {
+    return DataRepair.openWithProgress(dataDir, undefined);
+  }
+
+  /** Like `open`. It and the later calls report their progress very often. @internal */
+  static async openWithProgress(
+    dataDir: string,
+    onProgress: ((progress: RepairProgress) => void) | undefined,
+  ): Promise<DataRepair> {
     const repair = await openDirectoryRepair(dataDir);
     try {
-      const loaded = await loadNewest(repair);
+      const loaded = await loadNewest(repair, { onProgress });
       const state = loaded?.isCustom === false ? loaded.state : undefined;
-      return new DataRepair(repair, await reportOf(repair, loaded), state);
+      const opened = new DataRepair(repair, await reportOf(repair, loaded), state);
+      opened.#onProgress = onProgress;
+      return opened;
     } catch (error) {
       await repair.close();
       throw error;
@@ -62,7 +80,7 @@ export class DataRepair implements AsyncDisposable {
    */
   async *salvage(): AsyncGenerator<Uint8Array, void> {
     if (this.#loaded === undefined) throw this.#refusal("it contains no readable state");
-    yield* sealedBackup(snapshotPieces(this.#loaded), undefined);
+    yield* sealedBackup(this.#pieces(this.#loaded, "writing the backup"), undefined);
   }
 
   /**
@@ -156,8 +174,22 @@ export class DataRepair implements AsyncDisposable {
     const { segmentBytes } = this.#repair;
     return this.#repair.replace(async (dataDir) => {
       const options = { segmentBytes, keepsLeases: keepsLeases(this.report) };
-      await makeRestored(dataDir, identity, () => snapshotPieces(state), options);
+      await makeRestored(
+        dataDir,
+        identity,
+        () => this.#pieces(state, "writing the repaired store"),
+        options,
+      );
     });
+  }
+
+  async *#pieces(state: LoadedState, step: string): AsyncGenerator<Uint8Array> {
+    let done = 0;
+    for await (const piece of snapshotPieces(state)) {
+      done += piece.length;
+      this.#onProgress?.({ step, done, total: state.store?.bytes });
+      yield piece;
+    }
   }
 
   get #isRemoved(): boolean {
@@ -185,8 +217,8 @@ async function reportOf(
   repair: DirectoryRepair,
   loaded: NewestState | undefined,
 ): Promise<RepairReport> {
-  const { identity, damages, hasConflict, log, snapshots, partialState } = repair.findings;
-  const { checkpoint } = repair.findings.pages;
+  const { identity, damages, hasConflict, log, snapshots } = repair.findings;
+  const checkpoint = repair.findings.checkpoints.at(-1);
   const judged = [
     ...snapshots.good.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: false })),
     ...snapshots.damaged.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: true })),
@@ -204,7 +236,10 @@ async function reportOf(
     ...judged.map(({ lastIncluded }) => lastIncluded.index),
     ...readable.map(({ last }) => last.index),
   ) as LogIndex;
-  const hasAllEntries = partialState?.isComplete === true && loaded?.state.isCutShort === false;
+  const hasAllEntries =
+    (loaded?.isPartial || remedy === "goBack") &&
+    repair.stateToLoad?.isComplete === true &&
+    loaded?.state.isCutShort === false;
   const lost =
     isSound || remedy === "mend" || hasAllEntries ? undefined : lostAfter(loaded, newest);
   const state = isSound || loaded?.isCustom !== false ? undefined : loaded.state;
@@ -217,7 +252,7 @@ async function reportOf(
     snapshots: judged,
     readable,
     commitIndex: log.commitIndex,
-    state: state && (await contentOf(state, keepsLeases({ remedy, lost }))),
+    state: state && contentOf(state, keepsLeases({ remedy, lost })),
     lost,
     remedy,
     ...(checkpoint && {
@@ -267,12 +302,7 @@ function lostAfter(loaded: NewestState | undefined, newest: LogIndex): LostEntri
 }
 
 /** Summarizes what a cluster restored from this state would contain. */
-async function contentOf(state: LoadedState, withLeases: boolean): Promise<ReadableContent> {
-  const { members } = state.configuration;
-  const { store } = await inspectSnapshot(snapshotPieces(state));
-  const restored = withLeases
-    ? { store }
-    : await inspectSnapshot(restoreBackup(snapshotPieces(state), { members }));
-  const { lastIncluded } = state.meta;
-  return { last: lastIncluded, revision: store?.revision ?? 0, keys: restored.store?.keys ?? 0 };
+function contentOf({ meta, store }: LoadedState, withLeases: boolean): ReadableContent {
+  const { revision, paged } = store!;
+  return { last: meta.lastIncluded, revision, keys: countKeys(paged.forest, withLeases) };
 }

@@ -1,10 +1,13 @@
-import { isEngineError, type MembershipConfiguration, type NodeIdentity } from "@d-engine/core";
+import { isEngineError, type SnapshotLabel } from "@d-engine/core";
+import { ReplayGuard } from "@d-engine/kv/internal";
 import { StoredDamage } from "@d-engine/node";
 import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
-import { CheckedCheckpoint } from "./checked-checkpoint.js";
 import { hasCustomState, isUnreadable } from "./custom-state.js";
 import { type LoadedState, type LoadOptions, loadState } from "./load-state.js";
-import type { AffectedData } from "./repair-report.js";
+import { type CheckedCheckpoint, decodeRootContent, RepairPages } from "./repair-pages.js";
+import type { AffectedData, RepairProgress } from "./repair-report.js";
+import { affectedData, salvagePages } from "./salvage-pages.js";
+import { salvageWithoutRoot } from "./salvage-without-root.js";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {
@@ -13,11 +16,18 @@ export interface NewestState {
   readonly isAlone: boolean;
   /** True for a custom state machine, in which case `state` holds only the membership. */
   readonly isCustom: boolean;
-  /** Set if the checkpoint has an intact root and damaged page files. */
+  /** Set if pages of the newest checkpoint are lost. */
   readonly affected: AffectedData | undefined;
   /** Whether `state` lacks the `affected` data, because nothing else has it. */
   readonly isPartial: boolean;
 }
+
+interface NewestOptions {
+  readonly keepsTail?: boolean;
+  readonly onProgress?: ((progress: RepairProgress) => void) | undefined;
+}
+
+type Checked = Map<SnapshotLabel | undefined, CheckedCheckpoint>;
 
 /**
  * Runs dry-run startups until one succeeds. Each entry or snapshot that fails a dry run is added to
@@ -27,21 +37,38 @@ export interface NewestState {
  */
 export async function loadNewest(
   repair: DirectoryRepair,
-  { keepsTail = false } = {},
+  { keepsTail = false, onProgress }: NewestOptions = {},
 ): Promise<NewestState | undefined> {
+  const pages = new RepairPages(repair, onProgress);
+  const rooted = await loadRooted(pages, keepsTail);
+  if (repair.stateToLoad?.isComplete || repair.findings.damages.length === 0) return rooted;
+  const salvaged = await salvageWithoutRoot(pages, rooted?.state);
+  pages.begin();
+  if (salvaged === undefined) return rooted;
+  // Members may have been added in the lost entries.
+  const isAlone = repair.hasStayedAlone !== false && (await isOnlyMember(repair, salvaged.state));
+  return { ...salvaged, isAlone, isCustom: false, isPartial: true };
+}
+
+async function loadRooted(
+  pages: RepairPages,
+  keepsTail: boolean,
+): Promise<NewestState | undefined> {
+  const { repair } = pages;
+  const checked: Checked = new Map();
   let isCustom: boolean | undefined;
-  let checked: CheckedCheckpoint | undefined;
   for (;;) {
-    checked ??= await checkPages(repair);
+    while (await checkNext(pages, checked));
     const state = repair.stateToLoad;
     if (state === undefined || state.last.index === 0) return undefined;
-    const isPartial = state === repair.findings.partialState;
-    const guard = isPartial ? await checked?.salvageInto(repair.scratch) : undefined;
-    const { root, damages = [] } = repair.findings.pages.checkpoint ?? {};
-    const affected = root !== undefined && damages.length > 0 ? checked?.affected : undefined;
     try {
-      const options = { isCustom: isCustom === true, guard };
-      return { ...(await tryState(repair, state, options, keepsTail)), affected, isPartial };
+      if (state === repair.findings.partialState) {
+        return await loadPartial(pages, state, checked.get(state.snapshot)!, keepsTail);
+      }
+      const losses = checked.get(repair.findings.pages.checkpoint?.label)?.losses;
+      const affected = losses?.files.size ? affectedData(losses) : undefined;
+      const loaded = await tryState(pages, state, { isCustom: isCustom === true }, keepsTail);
+      return { ...loaded, affected, isPartial: false };
     } catch (error) {
       if (isCustom === undefined && isUnreadable(error)) {
         isCustom = await hasCustomState(repair, state);
@@ -54,39 +81,65 @@ export async function loadNewest(
   }
 }
 
-/** Reads all pages of the checkpoint, unless a start would load a newer snapshot instead. */
-async function checkPages(repair: DirectoryRepair): Promise<CheckedCheckpoint | undefined> {
-  const { checkpoint, stateToLoad: state } = repair;
-  const isDamaged = repair.findings.pages.checkpoint?.damages.length !== 0;
-  const isLoaded = state !== undefined && repair.usesCheckpoint(state);
-  if (checkpoint === undefined || !(isLoaded || isDamaged)) return undefined;
+/** Reads all pages of the checkpoint that would be loaded. Resolves to false if that has been done. */
+async function checkNext(pages: RepairPages, checked: Checked): Promise<boolean> {
+  const { repair } = pages;
+  await repair.addSpares();
+  const checkpoint = repair.checkpointOf(repair.stateToLoad);
+  if (checkpoint?.root === undefined || checked.has(checkpoint.label)) return false;
   try {
-    const checked = await CheckedCheckpoint.check(checkpoint);
-    await repair.rejectPages(checked.damages);
-    return checked;
+    const result = await pages.check(await decodeRootContent(checkpoint.root.content));
+    checked.set(checkpoint.label, result);
+    await repair.judgePages(checkpoint, result.damages);
   } catch (error) {
     if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
-    await repair.rejectRoot(`it cannot be loaded: ${error.message}`);
-    return undefined;
+    await repair.rejectRoot(checkpoint, `it cannot be loaded: ${error.message}`);
+  }
+  return true;
+}
+
+async function loadPartial(
+  pages: RepairPages,
+  state: ReadableState,
+  checkpoint: CheckedCheckpoint,
+  keepsTail: boolean,
+): Promise<NewestState> {
+  const { records, leases } = checkpoint.losses.holes;
+  const older = records.length + leases.length > 0 ? await loadOlder(pages) : undefined;
+  const salvage = await salvagePages(pages, checkpoint, older?.store);
+  const guard = new ReplayGuard(checkpoint.store, salvage);
+  const loaded = await tryState(pages, state, { isSalvaged: true, guard }, keepsTail);
+  return { ...loaded, affected: affectedData(checkpoint.losses, salvage), isPartial: true };
+}
+
+/** Loads the newest whole state, if a snapshot or the log gives it more than its page files have. */
+async function loadOlder(pages: RepairPages): Promise<LoadedState | undefined> {
+  const state = pages.repair.wholeState;
+  const stored = pages.repair.checkpointOf(state)?.label.lastIncluded.index ?? 0;
+  if (state === undefined || state.committed <= stored) return undefined;
+  try {
+    return await loadState(pages, state, { withTail: false });
+  } catch (error) {
+    // Its pages were not checked. The report names the keys that stay missing without it.
+    if (isEngineError(error, "DATA_CORRUPTION")) return undefined;
+    throw error;
   }
 }
 
 async function tryState(
-  repair: DirectoryRepair,
+  pages: RepairPages,
   readable: ReadableState,
   options: Omit<LoadOptions, "withTail">,
   keepsTail: boolean,
 ): Promise<Omit<NewestState, "affected" | "isPartial">> {
-  const { isCustom } = options;
-  const { identity } = repair.findings;
+  const { isCustom = false } = options;
   // Also try uncommitted entries, since a bad entry would crash the member once it is committed.
-  const state = await loadState(repair, readable, { ...options, withTail: true });
-  const isAlone =
-    identity !== undefined && (await isOnlyMember(repair, state.committedConfiguration, identity));
+  const state = await loadState(pages, readable, { ...options, withTail: true });
+  const isAlone = await isOnlyMember(pages.repair, state);
   // On a single-node cluster, every stored entry is committed.
   if (isAlone || keepsTail || readable.last.index === readable.committed)
     return { state, isAlone, isCustom };
-  const committed = await loadState(repair, readable, { ...options, withTail: false });
+  const committed = await loadState(pages, readable, { ...options, withTail: false });
   return { state: committed, isAlone, isCustom };
 }
 
@@ -96,9 +149,12 @@ async function tryState(
  */
 async function isOnlyMember(
   repair: DirectoryRepair,
-  { members, outgoingVoters, logId }: MembershipConfiguration,
-  { nodeId }: NodeIdentity,
+  { committedConfiguration }: LoadedState,
 ): Promise<boolean> {
+  const { members, outgoingVoters, logId } = committedConfiguration;
+  // Without the identity, only the start file can show that this directory is that member's.
+  const ownId = repair.hasStayedAlone ? members[0]?.id : undefined;
+  const nodeId = repair.findings.identity?.nodeId ?? ownId;
   const isOnly = members.length === 1 && members[0]?.id === nodeId && outgoingVoters === undefined;
   const vote = repair.findings.log.stretches.at(-1)?.hardState?.votedFor;
   if (!isOnly || (vote !== undefined && vote !== nodeId)) return false;

@@ -13,17 +13,14 @@ import { KvStateMachine } from "@d-engine/kv";
 import type { ReplayGuard } from "@d-engine/kv/internal";
 import { SystemStateMachine, trialStart } from "@d-engine/node";
 import { Spiller } from "@d-engine/node/internal";
-import {
-  type DirectoryRepair,
-  nodeClock,
-  type ReadableState,
-  type ReadOnlyLog,
-} from "@d-engine/storage";
-import { SCRATCH_FILES_FROM } from "@d-engine/storage/internal";
+import { nodeClock, type ReadableState, type ReadOnlyLog } from "@d-engine/storage";
 import { ignoringMachine } from "./custom-state.js";
+import type { RepairPages } from "./repair-pages.js";
 
 /** The state that a node would have after applying the log up to a given entry. */
 export interface LoadedState extends OfflineState {
+  /** `undefined` for a custom state machine. */
+  readonly store: KvStateMachine | undefined;
   /** Whether the membership is known, which requires the identity file or a snapshot. */
   readonly knowsMembers: boolean;
   /** The members as of the last entry known to be committed. */
@@ -35,10 +32,11 @@ export interface LoadedState extends OfflineState {
 }
 
 export interface LoadOptions {
-  readonly isCustom: boolean;
+  readonly isCustom?: boolean;
   readonly withTail: boolean;
-  /** Set if the state starts from a salvaged checkpoint, which is in the repair's scratch pages. */
-  readonly guard: ReplayGuard | undefined;
+  /** Whether the state starts from a salvaged checkpoint, which is in the repair's scratch pages. */
+  readonly isSalvaged?: boolean;
+  readonly guard?: ReplayGuard | undefined;
 }
 
 /**
@@ -49,41 +47,53 @@ export interface LoadOptions {
  * @throws EngineError `VERSION_MISMATCH` for data written by a newer version
  */
 export async function loadState(
-  repair: DirectoryRepair,
+  pages: RepairPages,
   state: ReadableState,
   options: LoadOptions,
 ): Promise<LoadedState> {
-  const log = repair.log(state);
+  const log = pages.repair.log(state);
+  pages.begin();
   try {
-    return { ...(await replay(repair, state, log, options)), isCutShort: false };
+    return { ...(await replay(pages, state, log, options)), isCutShort: false };
   } catch (error) {
     if (!(error instanceof NeedsLostData)) throw error;
     return {
-      ...(await replay(repair, state, before(log, error.index), options)),
+      ...(await replay(pages, state, before(log, error.index), options)),
       isCutShort: true,
     };
   }
 }
 
 async function replay(
-  repair: DirectoryRepair,
+  pages: RepairPages,
   state: ReadableState,
   stored: ReadOnlyLog,
-  { isCustom, withTail, guard }: LoadOptions,
+  { isCustom, withTail, isSalvaged, guard }: LoadOptions,
 ): Promise<Omit<LoadedState, "isCutShort">> {
+  const { repair } = pages;
   const { identity } = repair.findings;
-  const inner: StateMachine = isCustom ? ignoringMachine() : new GuardedMachine(guard);
+  const store = isCustom ? undefined : new GuardedMachine(guard);
+  const inner: StateMachine = store ?? ignoringMachine();
   const stateMachine = new SystemStateMachine(inner, identity?.bootstrap);
   const knowsMembers = identity !== undefined || state.snapshot !== undefined;
   const log = knowsMembers ? stored : withoutChanges(stored);
   const storage = {
     identity: identity ?? placeholderIdentity,
     snapshots: repair.snapshots(state),
-    pages: guard === undefined ? pagesOf(repair, state) : repair.scratch,
+    pages: withRoot(pages, isSalvaged ? repair.scratch : repair.rootOf(state)),
     log,
   };
   const spiller = inner.paged && new Spiller(repair.scratch, inner.paged, false);
-  const trial = await trialStart({ storage, stateMachine, spiller, clock: nodeClock });
+  const trial = await trialStart({
+    storage,
+    stateMachine,
+    spiller,
+    clock: nodeClock,
+    onProgress: ({ phase, ...amount }) => {
+      const step = phase === "snapshot" ? "loading the snapshot" : "replaying the log";
+      pages.onProgress?.({ step, ...amount });
+    },
+  });
   const configuration = withTail ? trial.applyTail() : trial.configuration;
   const index = stateMachine.lastApplied;
   const { base, termRuns } = log.recovered;
@@ -97,23 +107,23 @@ async function replay(
     },
     configuration,
     stateMachine: stateMachine as OfflineState["stateMachine"],
+    store,
     knowsMembers,
     committedConfiguration: trial.configuration,
     isRemoved: identity !== undefined && trial.removal !== undefined,
   };
 }
 
-/** Reads the checkpoint that `state` starts from, if any, and the pages that its replay spills. */
-function pagesOf(repair: DirectoryRepair, state: ReadableState): CheckpointReader {
-  const { scratch } = repair;
-  const stored = repair.usesCheckpoint(state) ? repair.checkpoint : undefined;
-  const sourceOf = (file: number) => (file < SCRATCH_FILES_FROM && stored) || scratch;
+function withRoot(
+  pages: RepairPages,
+  root: Pick<CheckpointReader, "newest" | "openRoot"> | undefined,
+): CheckpointReader {
   return {
-    crc32: scratch.crc32,
-    newest: stored?.newest,
-    openRoot: () => (stored ?? scratch).openRoot(),
-    read: (file, offset, target) => sourceOf(file).read(file, offset, target),
-    pathOf: (file) => sourceOf(file).pathOf(file),
+    crc32: pages.crc32,
+    newest: root?.newest,
+    openRoot: () => root!.openRoot(),
+    read: (file, offset, target) => pages.read(file, offset, target),
+    pathOf: (file) => pages.pathOf(file),
   };
 }
 
@@ -160,7 +170,7 @@ function withoutChange(entry: Entry): Entry {
 }
 
 /** A placeholder for a lost identity, with the one member that a snapshot requires. */
-const placeholderIdentity: NodeIdentity = {
+export const placeholderIdentity: NodeIdentity = {
   nodeId: 1 as NodeId,
   clusterId: "",
   instanceId: "",

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, rmSync, truncateSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import type { WriteCommand } from "@d-engine/codec";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -16,11 +16,17 @@ import {
   SAMPLE_LEASE,
 } from "../../test/repair/checkpoint-samples.js";
 import { examine, repairAndStart, salvagedKeys } from "../../test/repair/follow-remedy.js";
-import { tryStart, withNode } from "../../test/repair/offline-node.js";
+import {
+  type OfflineNode,
+  openStorage,
+  tryStart,
+  withNode,
+} from "../../test/repair/offline-node.js";
 import { appendEntry } from "../../test/repair/stored-faults.js";
 import {
   batchWith,
   editJson,
+  filesIn,
   type Image,
   imageOf,
   withDirectory,
@@ -55,6 +61,12 @@ function toDirectory(path: string): string {
   rmSync(path, { force: true });
   mkdirSync(path);
   return path;
+}
+
+/** Damages the page with this text, and the history that could replace it. */
+async function losePage(dataDir: string, text: string): Promise<void> {
+  await damageTree(dataDir, "events");
+  damageText(dataDir, text);
 }
 
 const pagesOf = (dataDir: string) => checkpointFile(dataDir, ".pages");
@@ -156,22 +168,85 @@ describe("repair of a directory that needs its checkpoint", () => {
       expect([report.remedy, started]).toEqual(["mend", [...CHECKPOINT_KEYS, "z"]]);
     }));
 
-  it("salvages it if the identity is lost", () =>
+  it("salvages it if nothing says whose it is", () =>
     withDirectory(purged, async (dataDir) => {
-      rmSync(join(dataDir, "identity.json"));
+      for (const name of ["identity.json", ".starts"]) rmSync(join(dataDir, name));
       expect(await examine(dataDir)).toMatchObject({ remedy: "salvage" });
       expect(await salvagedKeys(dataDir)).toBe(CHECKPOINT_KEYS.length);
     }));
 
-  it("has nothing left without the root", () =>
+  it.each<{ name: string; cause: (dataDir: string) => unknown }>([
+    { name: "its root", cause: (dataDir) => rmSync(checkpointFile(dataDir, ".root")) },
+    { name: "a bit of an inner page", cause: (dataDir) => damageTree(dataDir, "records", 1) },
+    {
+      name: "the copy of its root",
+      cause: (dataDir) => truncateSync(pagesOf(dataDir), statSync(pagesOf(dataDir)).size - 9),
+    },
+  ])("loses nothing with $name", ({ cause }) =>
     withDirectory(purged, async (dataDir) => {
-      flipBit(checkpointFile(dataDir, ".root"), 20);
-      expect(await examine(dataDir)).toMatchObject({ remedy: "nothingLeft" });
+      await cause(dataDir);
+      expect(await tryStart(dataDir)).toMatchObject({ code: "DATA_CORRUPTION" });
+      const { report, started } = await repairAndStart(dataDir);
+      expect([report.remedy, started]).toEqual(["mend", CHECKPOINT_KEYS]);
+    }),
+  );
+
+  it("replaces a lost page file from a purged segment that has not been reused", () =>
+    withDirectory(whole, async (dataDir) => {
+      const [oldest] = filesIn(dataDir, ".log");
+      renameSync(oldest!, oldest!.replace(/log$/, "spare"));
+      rmSync(pagesOf(dataDir));
+      const { report, started } = await repairAndStart(dataDir);
+      expect([report.remedy, started]).toEqual(["mend", CHECKPOINT_KEYS]);
+    }));
+
+  it.each([
+    { where: "after the last write", more: 1536, remedy: "mend", keys: ["y", "z"] },
+    { where: "before the last write", more: 0, remedy: "goBack", keys: ["y"] },
+  ])("reads a segment that is cut $where", ({ more, remedy, keys }) =>
+    withDirectory(purged, async (dataDir) => {
+      for (const key of ["y", "z"]) await appendWrites(dataDir, [putOf(key, `value-${key}.`)]);
+      const { file, offset } = batchWith(dataDir, "value-z.");
+      truncateSync(file, offset + more);
+      const { report, started } = await repairAndStart(dataDir);
+      const old = remedy === "mend" ? CHECKPOINT_KEYS : without("leased");
+      expect([report.remedy, started]).toEqual([remedy, [...old, ...keys]]);
+    }),
+  );
+
+  it("takes the keys of a damaged page from the history", () =>
+    withDirectory(purged, async (dataDir) => {
+      damageText(dataDir, "value-20.");
+      const { report, started } = await repairAndStart(dataDir);
+      expect([report.affected?.keys, report.affected?.older]).toEqual([0, undefined]);
+      expect(started).toEqual(CHECKPOINT_KEYS);
+    }));
+
+  it("takes an overwritten inner page from its copy, and reads every page once", () =>
+    withDirectory(new Map(), async (dataDir) => {
+      await (await openStorage(dataDir, undefined, true)).close();
+      const fill = async ({ client, driver }: OfflineNode) => {
+        for (let n = 10; n < 50; n++) await client.put(`k${n}`, "v".repeat(900));
+        await driver.saveSnapshot();
+      };
+      await withNode(dataDir, fill, { skipsMaintenance: true });
+      rmSync(join(dataDir, "snapshots"), { recursive: true });
+      rmSync(filesIn(dataDir, ".log")[0]!);
+      await damageTree(dataDir, "records", 60);
+      const steps = new Map<string, number>();
+      const repair = await DataRepair.openWithProgress(dataDir, (one) =>
+        steps.set(one.step, one.done),
+      );
+      await repair.close();
+      const share = steps.get("checking the pages")! / statSync(pagesOf(dataDir)).size;
+      expect(Math.round(share)).toBe(1);
+      const { report, started } = await repairAndStart(dataDir);
+      expect([report.remedy, (started as string[]).length]).toEqual(["mend", 40]);
     }));
 
   it("names the keys of a damaged page, and keeps all others", () =>
     withDirectory(purged, async (dataDir) => {
-      damageText(dataDir, "value-20.");
+      await losePage(dataDir, "value-20.");
       {
         await using repair = await DataRepair.open(dataDir);
         await expect(repair.apply({ acceptDataLoss: false })).rejects.toThrow(/accept the data/);
@@ -255,7 +330,7 @@ const remove = (key: string) => ({ kind: "delete", key: Buffer.from(key) }) as c
 
 describe("the replay after a damaged page", () => {
   const key = Buffer.from("k20");
-  const inPage = (dataDir: string) => damageText(dataDir, "value-20.");
+  const inPage = (dataDir: string) => losePage(dataDir, "value-20.");
   const inLeases = (dataDir: string) => damageTree(dataDir, "leases");
   const compare = {
     key,
@@ -278,7 +353,6 @@ describe("the replay after a damaged page", () => {
       damage: inPage,
       write: { kind: "txn", compares: [compare], success: [putOf("guess", "")], failure: [] },
     },
-    { name: "a delete of a lost key", damage: inPage, write: remove("k20") },
     {
       name: "a put with a lost lease",
       damage: inLeases,
@@ -287,7 +361,7 @@ describe("the replay after a damaged page", () => {
     { name: "the end of a lost lease", damage: inLeases, write: revoke },
     {
       name: "the end of a lease with a lost key",
-      damage: (dataDir) => damageText(dataDir, "value-leased."),
+      damage: (dataDir) => losePage(dataDir, "value-leased."),
       write: revoke,
     },
   ])("stops at $name", ({ damage, write }) =>
@@ -301,10 +375,25 @@ describe("the replay after a damaged page", () => {
     }),
   );
 
+  it("applies a delete of a lost key, but then nothing that compares revisions", () =>
+    withDirectory(purged, async (dataDir) => {
+      const compares = [{ ...compare, key: Buffer.from("y"), target: "modRevision" }];
+      const txn = { kind: "txn", compares, success: [], failure: [putOf("guess", "")] };
+      const first = await appendWrites(dataDir, [
+        remove("k20"),
+        putOf("y", ""),
+        txn as WriteCommand,
+      ]);
+      await inPage(dataDir);
+      const { report, started } = await repairAndStart(dataDir);
+      expect(report.lost).toEqual({ from: first + 2, to: first + 2 });
+      expect(started).toEqual([...without(...namedKeys(report), "leased"), "y"]);
+    }));
+
   it("applies a put that replaces a lost key, and all that reads no lost data", () =>
     withDirectory(purged, async (dataDir) => {
       await appendWrites(dataDir, [putOf("k20", "new"), remove("k33"), revoke]);
-      inPage(dataDir);
+      await inPage(dataDir);
       const { report, started } = await repairAndStart(dataDir);
       const lost = namedKeys(report).filter((name) => name !== "k20");
       expect([report.lost, started]).toEqual([undefined, without(...lost, "k33", "leased")]);

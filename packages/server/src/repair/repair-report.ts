@@ -36,7 +36,7 @@ export interface RepairReport {
   readonly checkpoint?: { readonly lastIncluded: LogId; readonly isDamaged: boolean };
   /**
    * The data in the checkpoint's damaged pages. Omitted if there are none, or if the checkpoint
-   * cannot be read at all.
+   * was not read because it is not needed.
    */
   readonly affected?: AffectedData & {
     /** Whether `state` lacks this data. Otherwise the log or a snapshot still has it. */
@@ -72,10 +72,39 @@ export interface AffectedData {
   readonly hasHistory: boolean;
   /** Whether leases, expiry times or their indexes are affected. */
   readonly hasLeaseData: boolean;
+  /**
+   * The ranges that were filled from older pages, in key order. Omitted if there are none. If there
+   * are some, `keys` is a lower bound.
+   */
+  readonly older?: readonly OlderKeys[];
+  /**
+   * Present if the pages were found without a root. Nothing then says how many keys are missing,
+   * and users and roles are outdated or lost.
+   */
+  readonly isRootLost?: true;
+}
+
+/** A range that may lack the puts and deletes after `revision`. Without `to`, it has no upper bound. */
+export interface OlderKeys {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | undefined;
+  /** The number of keys in the range that may be outdated, or may have been deleted. */
+  readonly keys: number;
+  readonly revision: number;
+}
+
+/** How far one step of a repair has come. */
+export interface RepairProgress {
+  readonly step: string;
+  readonly done: number;
+  /** An estimate, if there is one. */
+  readonly total?: number | undefined;
+  /** @defaultValue "bytes" */
+  readonly unit?: string | undefined;
 }
 
 export type AffectedKeys =
-  /** All keys in [`from`, `to`). Without `to`, the range has no upper bound. */
+  /** This many keys in [`from`, `to`). Without `to`, the range has no upper bound. */
   | {
       readonly kind: "range";
       readonly from: Uint8Array;

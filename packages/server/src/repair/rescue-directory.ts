@@ -83,7 +83,9 @@ async function refuseUnfit(
     throw refusal(repair, `its node was removed, and lacks all later writes; ${advice}`);
   }
   if (newest.isPartial) {
-    const why = `${newest.affected?.keys} of its keys are in damaged pages ("d-engine repair" lists them)`;
+    const { keys = 0, older = [] } = newest.affected ?? {};
+    const count = older.reduce((sum, range) => sum + range.keys, keys);
+    const why = `${count} of its keys are in damaged pages ("d-engine repair" lists them)`;
     throw refusal(repair, `${why}; ${advice}`);
   }
   if (repair.findings.state?.isComplete !== true) {

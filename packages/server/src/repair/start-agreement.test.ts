@@ -139,7 +139,7 @@ describe("the repair verdict", () => {
         remedies.add(remedy);
       });
     }
-    expect([...remedies]).toEqual(expect.arrayContaining(["none", "mend", "goBack", "salvage"]));
+    expect([...remedies]).toEqual(expect.arrayContaining(["none", "mend", "goBack"]));
   }, 240_000);
 
   it("agrees with a real startup on a log that two processes wrote concurrently", async () => {

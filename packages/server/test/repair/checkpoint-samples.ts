@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { encodeWriteCommand, Slab, type WriteCommand } from "@d-engine/codec";
-import { type LogIndex, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { StoredRoot } from "@d-engine/kv/internal";
+import type { LogIndex } from "@d-engine/core";
+import type { StoredRoot } from "@d-engine/kv/internal";
 import { openDirectoryRepair } from "@d-engine/storage";
 import { entryOf, testIdentity } from "@d-engine/storage/testing";
-import { readSnapshot } from "../../../backup/src/format/read-snapshot.js";
+import { decodeRootContent } from "../../src/repair/repair-pages.js";
 import { openStorage, withNode } from "./offline-node.js";
 import { SAMPLE_KEYS } from "./sample-directories.js";
 import { append } from "./stored-faults.js";
@@ -89,18 +89,21 @@ export function flipBit(file: string, offset: number): string {
 }
 
 /** Damages the page or large value with this text. The records come before the history. */
-export function damageText(dataDir: string, text: string, tree: "records" | "events" = "records") {
+export function damageText(dataDir: string, text: string) {
   const file = checkpointFile(dataDir, ".pages");
-  const bytes = readFileSync(file);
-  return flipBit(file, tree === "records" ? bytes.indexOf(text) : bytes.lastIndexOf(text));
+  return flipBit(file, readFileSync(file).indexOf(text));
 }
 
 /** Damages the top page of a tree. */
-export async function damageTree(dataDir: string, tree: Parameters<StoredRoot["top"]>[0]) {
+export async function damageTree(
+  dataDir: string,
+  tree: Parameters<StoredRoot["top"]>[0],
+  bits = 2,
+) {
   const repair = await openDirectoryRepair(dataDir);
-  const root = await repair.checkpoint!.openRoot().finally(() => repair.close());
-  for await (const { records } of readSnapshot([await root.read(0, root.label.bytes)])) {
-    const own = records.filter(({ key }) => key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom);
-    flipBit(checkpointFile(dataDir, ".pages"), new StoredRoot(own).top(tree).offset);
-  }
+  await repair.close();
+  const { store } = await decodeRootContent(repair.findings.pages.checkpoint!.root!.content);
+  // One flipped bit in a branch would be corrected.
+  const { offset } = store.top(tree);
+  for (let at = offset; at < offset + bits; at++) flipBit(checkpointFile(dataDir, ".pages"), at);
 }

@@ -384,31 +384,31 @@ export const FILE_FAULTS: readonly StoredFault[] = [
   {
     name: "an identity that is not JSON",
     what: /not valid JSON/,
-    remedy: "salvage",
+    remedy: "goBack",
     cause: atPath("identity.json", (path) => writeChecked(path, "nodeId")),
   },
   {
     name: "an identity without members",
     what: /'bootstrap' is not valid/,
-    remedy: "salvage",
+    remedy: "goBack",
     cause: withIdentity({ bootstrap: undefined }),
   },
   {
     name: "an identity whose node is not a member",
     what: /'nodeId' is not valid/,
-    remedy: "salvage",
+    remedy: "goBack",
     cause: withIdentity({ nodeId: 2 }),
   },
   {
     name: "an identity with a short instance id",
     what: /'instanceId' is not valid/,
-    remedy: "salvage",
+    remedy: "goBack",
     cause: withIdentity({ instanceId: "ab" }),
   },
   {
     name: "a directory in place of the identity",
     what: /a directory, not a file/,
-    remedy: "salvage",
+    remedy: "goBack",
     cause: atPath("identity.json", toDirectory),
   },
   {

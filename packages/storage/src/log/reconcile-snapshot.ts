@@ -92,7 +92,7 @@ export function refuseGap(directory: string, base: LogId, covered: LogId | undef
   throw dataCorruption(
     directory,
     0,
-    `it begins with entry ${base.index + 1}, but ${held}: a snapshot file is missing`,
+    `it begins with entry ${base.index + 1}, but ${held}: a snapshot file is missing, or the root of a checkpoint`,
   );
 }
 

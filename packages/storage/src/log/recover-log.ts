@@ -64,9 +64,10 @@ export async function openSegment(
   context: LogContext,
   ordinal: number,
   access: "read" | "readWrite" = "readWrite",
+  name = segmentName(ordinal),
 ): Promise<HeldSegment> {
   const { directory, fileSystem } = context;
-  const path = `${directory}/${segmentName(ordinal)}`;
+  const path = `${directory}/${name}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));
   refuseWrongKind(path, status, "file");
   const file = await naming("opening", path, () =>

@@ -47,7 +47,13 @@ function isUnneeded(head: SegmentHead, next: SegmentHead, covered: LogIndex): bo
  * Reads a segment's first sector. Returns `undefined` unless it holds the first batch of the
  * segment that the file name indicates.
  */
-async function readHead(
+async function readHead(context: LogContext, file: HeldSegment): Promise<SegmentHead | undefined> {
+  const head = await readHeadOfAnySize(context, file);
+  return head?.record.segmentBytes === file.bytes ? head : undefined;
+}
+
+/** Like `readHead`, for a file that may have been cut short. */
+export async function readHeadOfAnySize(
   { crc32 }: LogContext,
   { ordinal, path, file, bytes }: HeldSegment,
 ): Promise<SegmentHead | undefined> {
@@ -56,6 +62,5 @@ async function readHead(
   const batch = await readBatch(reader, 0, Math.min(bytes, SECTOR_BYTES), any, crc32);
   if (batch === undefined || batch.header.kind !== "segment") return undefined;
   const record = getSegmentRecord(batch.bytes, BATCH_HEADER_BYTES);
-  const isOurs = record.ordinal === ordinal && record.segmentBytes === bytes;
-  return isOurs ? { header: batch.header, record } : undefined;
+  return record.ordinal === ordinal ? { header: batch.header, record } : undefined;
 }

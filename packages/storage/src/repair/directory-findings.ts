@@ -1,4 +1,5 @@
 import type { NodeIdentity, SnapshotLabel } from "@d-engine/core";
+import { pathDamage } from "../directory/file-kinds.js";
 import { LogConflict } from "../log/log-conflict.js";
 import { refuseGap, snapshotConflict } from "../log/reconcile-snapshot.js";
 import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
@@ -6,7 +7,7 @@ import { snapshotName } from "../snapshots/snapshot-name.js";
 import type { FileDamage } from "../storage-errors.js";
 import type { StorageContexts } from "../storage-options.js";
 import { newestReadableState, type ReadableState } from "./readable-state.js";
-import type { CheckpointSurvey } from "./survey-checkpoint.js";
+import type { CheckpointSurvey, SurveyedCheckpoint } from "./survey-checkpoint.js";
 import type { LogSurvey } from "./survey-log.js";
 import { collecting, type RootSurvey } from "./survey-root.js";
 import type { SnapshotSurvey } from "./survey-snapshots.js";
@@ -25,50 +26,46 @@ export interface DirectoryFindings {
   readonly log: LogSurvey;
   readonly snapshots: SnapshotSurvey;
   readonly pages: CheckpointSurvey;
+  /** The checkpoints that a state may start from, oldest first. @internal */
+  readonly checkpoints: readonly SurveyedCheckpoint[];
+  /** The purged segments, once they are needed. @internal */
+  readonly spares?: LogSurvey | undefined;
   /** `undefined` if no state can be reconstructed from intact parts. */
   readonly state: ReadableState | undefined;
   /** The state that starts from a checkpoint with damaged pages, if it is newer than `state`. */
   readonly partialState: ReadableState | undefined;
 }
 
+export type Surveys = Pick<DirectoryFindings, "snapshots" | "pages" | "log" | "spares">;
+
 /** Checks the parts of a directory against each other, and finds the newest recoverable state. */
 export async function findingsOf(
   contexts: StorageContexts,
   root: RootSurvey,
-  { snapshots, pages, log }: Pick<DirectoryFindings, "snapshots" | "pages" | "log">,
+  surveys: Surveys,
 ): Promise<DirectoryFindings> {
-  const { checkpoint } = pages;
-  const stored = [
-    ...(checkpoint?.damages ?? []),
-    ...snapshots.damaged.map(({ damage }) => damage),
-    ...log.damages,
-  ];
-  const intact = checkpoint?.damages.length === 0 ? [checkpoint.label] : [];
-  const good = [...intact, ...snapshots.good].sort(byIndex);
-  const base = log.stretches[0]?.map?.base;
-  if (stored.length === 0 && base !== undefined) {
-    const newest = good.at(-1)?.lastIncluded;
-    await collecting(stored, async () => refuseGap(contexts.log.directory, base, newest));
+  const { snapshots, pages, log, spares } = surveys;
+  const damages = await damagesOf(contexts, root, surveys);
+  // An undamaged directory is examined exactly as a start would load it.
+  const checkpoints = [
+    ...(damages.length > 0 ? pages.others : []),
+    ...(pages.checkpoint ? [pages.checkpoint] : []),
+  ].sort((a, b) => byIndex(a.label, b.label));
+  const newest = checkpoints.filter((one) => one.root !== undefined).at(-1);
+  if (newest !== undefined && newest !== pages.checkpoint) {
+    const more = [...newest.damages, ...snapshotConflicts(contexts, [newest.label], log)];
+    damages.push(...more.filter(({ message }) => !damages.some((one) => one.message === message)));
   }
-  // A segment that is not a regular file also counts as missing, so avoid reporting it twice.
-  const wrongKinds = [...snapshots.wrongKinds, ...pages.wrongKinds, ...log.wrongKinds];
-  const damages = [
-    ...root.damages,
-    ...wrongKinds,
-    ...stored.filter(({ path }) => !wrongKinds.some((other) => other.path === path)),
-    ...snapshotConflicts(contexts, snapshots.good, log),
-    ...snapshotConflicts(contexts, checkpoint?.root ? [checkpoint.label] : [], log),
-  ];
   const hasConflict = damages.some((damage) => damage instanceof LogConflict);
-  const damaged = [
-    ...snapshots.damaged,
-    ...(checkpoint?.damages.length ? [checkpoint.label] : []),
-  ].map(({ lastIncluded }) => lastIncluded);
-  const found = newestReadableState(log, { good, damaged });
-  const partial =
-    checkpoint?.root !== undefined && checkpoint.damages.length > 0
-      ? newestReadableState(log, { good: [...good, checkpoint.label].sort(byIndex), damaged })
-      : undefined;
+  const labels = (isWhole: boolean) =>
+    checkpoints.filter((one) => one.isWhole === isWhole).map(({ label }) => label);
+  const good = [...labels(true).slice(-1), ...snapshots.good];
+  const damaged = [...snapshots.damaged, ...labels(false)].map(({ lastIncluded }) => lastIncluded);
+  const entries = { ...log, stretches: [...(spares?.stretches ?? []), ...log.stretches] };
+  const stateWith = (...more: SnapshotLabel[]) =>
+    newestReadableState(entries, { good: [...good, ...more].sort(byIndex), damaged });
+  const found = stateWith();
+  const partial = newest?.isWhole === false ? stateWith(newest.label) : undefined;
   // A restored directory has all its data in a snapshot, and an empty log until it is first
   // started.
   const folders = [contexts.snapshots.directory, contexts.pages.directory];
@@ -80,10 +77,54 @@ export async function findingsOf(
   const isPartialNewer =
     !found?.isComplete && (partial?.last.index ?? 0) > (found?.last.index ?? 0);
   return {
-    ...{ identity: root.identity, damages, hasConflict, log, snapshots, pages },
+    ...{
+      identity: root.identity,
+      damages,
+      hasConflict,
+      log,
+      snapshots,
+      pages,
+      checkpoints,
+      spares,
+    },
     state: judged(found),
     partialState: isPartialNewer ? judged(partial) : undefined,
   };
+}
+
+/** Finds the damage in the files that a start uses. */
+async function damagesOf(
+  contexts: StorageContexts,
+  root: RootSurvey,
+  { snapshots, pages, log }: Surveys,
+): Promise<FileDamage[]> {
+  const { checkpoint, others } = pages;
+  const stored = [
+    ...(checkpoint?.damages ?? []),
+    ...snapshots.damaged.map(({ damage }) => damage),
+    ...log.damages,
+  ];
+  const map = log.stretches[0]?.map;
+  const labels = [...(checkpoint ? [checkpoint.label] : []), ...snapshots.good];
+  const covered = labels.sort(byIndex).at(-1)?.lastIncluded;
+  if (stored.length === 0 && map !== undefined) {
+    await collecting(stored, async () => refuseGap(contexts.log.directory, map.base, covered));
+  }
+  // A crash can leave a copy without its root too, but then the log has its entries.
+  const copied = others.at(-1)?.label.lastIncluded.index ?? 0;
+  if (copied > Math.max(covered?.index ?? 0, (stored.length === 0 && map?.last.index) || 0)) {
+    const what = `the root of the checkpoint up to entry ${copied} is missing`;
+    stored.push(pathDamage(contexts.pages.directory, what));
+  }
+  // A segment that is not a regular file also counts as missing, so avoid reporting it twice.
+  const wrongKinds = [...snapshots.wrongKinds, ...pages.wrongKinds, ...log.wrongKinds];
+  return [
+    ...root.damages,
+    ...wrongKinds,
+    ...stored.filter(({ path }) => !wrongKinds.some((other) => other.path === path)),
+    ...snapshotConflicts(contexts, snapshots.good, log),
+    ...snapshotConflicts(contexts, checkpoint?.root ? [checkpoint.label] : [], log),
+  ];
 }
 
 function byIndex(a: SnapshotLabel, b: SnapshotLabel): number {

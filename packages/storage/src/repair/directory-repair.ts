@@ -33,7 +33,7 @@ import { padToSector } from "../format/log-format.js";
 import type { LogContext } from "../log/log-context.js";
 import { LogReader } from "../log/log-reader.js";
 import { PendingWrites } from "../log/pending-writes.js";
-import { PageReader } from "../pages/page-reader.js";
+import { asSnapshot } from "../pages/root-file.js";
 import { SCRATCH_NAME, ScratchPages } from "../pages/scratch-pages.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
@@ -42,15 +42,12 @@ import {
   resolveOptions,
   type StorageContexts,
 } from "../storage-options.js";
-import { type DirectoryFindings, findingsOf } from "./directory-findings.js";
+import { type DirectoryFindings, findingsOf, type Surveys } from "./directory-findings.js";
 import { fromNewestSnapshot, type LogPart, type ReadableState } from "./readable-state.js";
 import { rewriteLog } from "./rewrite-log.js";
 import { type ReadOnlyLog, stateLog } from "./state-log.js";
-import {
-  checkpointReader,
-  type SurveyedCheckpoint,
-  surveyCheckpoint,
-} from "./survey-checkpoint.js";
+import { StoredPages } from "./stored-pages.js";
+import { type SurveyedCheckpoint, surveyCheckpoint } from "./survey-checkpoint.js";
 import { surveyLog } from "./survey-log.js";
 import { type RootSurvey, surveyRoot } from "./survey-root.js";
 import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
@@ -63,12 +60,13 @@ import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-
 export class DirectoryRepair {
   /** Whether opening the directory finished an interrupted repair. */
   readonly hasFinished: boolean;
+  /** @internal */
+  readonly pages: StoredPages;
   readonly #options: FileStorageOptions;
   readonly #contexts: StorageContexts;
   readonly #lock: DirectoryLock;
   readonly #root: RootSurvey;
   readonly #rejectedBatches: FileDamage[] = [];
-  readonly #pageReader: PageReader;
   readonly #scratch: ScratchPages;
   #findings: DirectoryFindings;
   /** Whether `prepared/` holds only what this repair wrote, and nothing depends on it yet. */
@@ -82,6 +80,7 @@ export class DirectoryRepair {
       readonly root: RootSurvey;
       readonly lock: DirectoryLock;
       readonly scratch: ScratchPages;
+      readonly stored: StoredPages;
     },
   ) {
     this.#options = options;
@@ -91,7 +90,7 @@ export class DirectoryRepair {
     this.hasFinished = parts.root.finished !== undefined;
     this.#lock = parts.lock;
     this.#scratch = parts.scratch;
-    this.#pageReader = new PageReader(contexts.pages);
+    this.pages = parts.stored;
   }
 
   /** The current findings. The `reject` methods update them. */
@@ -104,23 +103,32 @@ export class DirectoryRepair {
    * or from its newest snapshot.
    */
   get stateToLoad(): ReadableState | undefined {
-    const { state, partialState, snapshots, pages } = this.#findings;
-    const intact = pages.checkpoint?.damages.length === 0 ? [pages.checkpoint.label] : [];
-    return partialState ?? (state && fromNewestSnapshot(state, [...snapshots.good, ...intact]));
+    return this.#findings.partialState ?? this.wholeState;
   }
 
-  /** Whether `state` starts from the checkpoint. @internal */
-  usesCheckpoint({ snapshot }: ReadableState): boolean {
-    return snapshot !== undefined && snapshot === this.#findings.pages.checkpoint?.label;
+  /** `findings.state` as startup would load it. @internal */
+  get wholeState(): ReadableState | undefined {
+    const { state, snapshots, checkpoints } = this.#findings;
+    const whole = checkpoints.filter(({ isWhole }) => isWhole).map(({ label }) => label);
+    return state && fromNewestSnapshot(state, [...snapshots.good, ...whole]);
   }
 
-  /** Reads the checkpoint, if its root is intact. The caller must check the pages. @internal */
-  get checkpoint(): CheckpointReader | undefined {
-    const { checkpoint } = this.#findings.pages;
-    const { pages } = this.#contexts;
-    return (
-      checkpoint?.root && checkpointReader(pages, this.#pageReader, checkpoint, checkpoint.root)
-    );
+  /** See `RootSurvey`. `undefined` without a start file. @internal */
+  get hasStayedAlone(): boolean | undefined {
+    return this.#root.hasStayedAlone;
+  }
+
+  /** Returns the checkpoint that `state` starts from, if any. @internal */
+  checkpointOf(state: ReadableState | undefined): SurveyedCheckpoint | undefined {
+    return this.#findings.checkpoints.find(({ label }) => label === state?.snapshot);
+  }
+
+  /** Opens the root of the checkpoint that `state` starts from, if any. @internal */
+  rootOf(state: ReadableState): Pick<CheckpointReader, "newest" | "openRoot"> | undefined {
+    const { root, rootPath = "" } = this.checkpointOf(state) ?? {};
+    if (root === undefined) return undefined;
+    const { lastIncluded: newest, content } = root;
+    return { newest, openRoot: async () => asSnapshot(rootPath, newest, content) };
   }
 
   /** Takes the pages of a loaded state that do not fit in memory, until `close`. @internal */
@@ -159,12 +167,13 @@ export class DirectoryRepair {
         throw noData(directory, root.finished?.keptIn);
       }
       const snapshots = await surveySnapshots(contexts.snapshots);
-      const pages = await surveyCheckpoint(contexts.pages, root.format);
+      const stored = new StoredPages(contexts.pages);
+      const pages = await surveyCheckpoint(contexts.pages, stored, root.format);
       const scratchContext = { ...contexts.pages, directory: `${directory}/${SCRATCH_NAME}` };
       const scratch = await ScratchPages.open(scratchContext);
       const log = await surveyLog(contexts.log);
       const findings = await findingsOf(contexts, root, { snapshots, pages, log });
-      return new DirectoryRepair(options, contexts, { findings, root, lock, scratch });
+      return new DirectoryRepair(options, contexts, { findings, root, lock, scratch, stored });
     } catch (error) {
       await lock.release();
       throw error;
@@ -181,7 +190,7 @@ export class DirectoryRepair {
 
   /** Returns a read-only store with the snapshot that a state starts from, if any. */
   snapshots(state: ReadableState): SnapshotStore {
-    const snapshot = this.usesCheckpoint(state) ? undefined : state.snapshot;
+    const snapshot = this.checkpointOf(state) ? undefined : state.snapshot;
     return snapshotsToRead(this.#contexts.snapshots, snapshot === undefined ? [] : [snapshot]);
   }
 
@@ -203,15 +212,32 @@ export class DirectoryRepair {
     const location = this.log(state).locationOf(index);
     invariant(location !== undefined, `entry ${index} is not part of the state`);
     this.#rejectedBatches.push(dataCorruption(location.path, location.offset, what));
-    const { log: before } = this.#findings;
+    const before = this.#logFiles;
     const log = await surveyLog(this.#contexts.log, this.#rejectedBatches);
-    await this.#update({ log });
-    for (const { file } of before.files) await file.close();
+    await this.#update({ log, spares: undefined });
+    for (const { file } of before) await file.close();
+  }
+
+  /**
+   * Reads the purged segments too, if they may lead from an older checkpoint past a damaged one.
+   * @internal
+   */
+  async addSpares(): Promise<void> {
+    const { state, spares, hasConflict } = this.#findings;
+    if (state?.isComplete || spares !== undefined || hasConflict) return;
+    await this.#update({
+      spares: await surveyLog(this.#contexts.log, this.#rejectedBatches, "spare"),
+    });
+  }
+
+  get #logFiles() {
+    return [...this.#findings.log.files, ...(this.#findings.spares?.files ?? [])];
   }
 
   /** Marks the snapshot or root that `state` starts from as damaged, because it cannot be loaded. */
   async rejectSnapshot(state: ReadableState, what: string): Promise<void> {
-    if (this.usesCheckpoint(state)) return await this.rejectRoot(what);
+    const checkpoint = this.checkpointOf(state);
+    if (checkpoint !== undefined) return await this.rejectRoot(checkpoint, what);
     const { snapshot } = state;
     const { snapshots: before } = this.#findings;
     invariant(
@@ -222,31 +248,46 @@ export class DirectoryRepair {
     await this.#update({ snapshots });
   }
 
-  /** Marks the checkpoint's root as damaged. @internal */
-  rejectRoot(what: string): Promise<void> {
-    return this.#updateCheckpoint(({ rootPath, damages }) => ({
-      root: undefined,
-      damages: [pathDamage(rootPath, what), ...damages],
-    }));
-  }
-
-  /** Marks page files as damaged, unless they are already. @internal */
-  rejectPages(places: readonly { path: string; offset: number; what: string }[]): Promise<void> {
-    return this.#updateCheckpoint(({ damages }) => {
-      const added = places
-        .filter(({ path }) => !damages.some((known) => known.path === path))
-        .map(({ path, offset, what }) => dataCorruption(path, offset, what));
-      return { damages: [...damages, ...added] };
+  /** Marks a checkpoint's root as damaged. @internal */
+  rejectRoot({ label, rootPath }: SurveyedCheckpoint, what: string): Promise<void> {
+    return this.#updateCheckpoints((old) => {
+      if (old.label !== label) return old;
+      const damages = [pathDamage(rootPath, what), ...old.damages];
+      return { ...old, root: undefined, isWhole: false, damages };
     });
   }
 
-  #updateCheckpoint(change: (old: SurveyedCheckpoint) => Partial<SurveyedCheckpoint>) {
-    const { checkpoint: old, wrongKinds } = this.#findings.pages;
-    invariant(old !== undefined, "there is no checkpoint to reject");
-    return this.#update({ pages: { checkpoint: { ...old, ...change(old) }, wrongKinds } });
+  /** Records the result of reading all pages of a checkpoint. @internal */
+  judgePages(
+    { label }: SurveyedCheckpoint,
+    found: readonly { file: number; offset: number; what: string; isLost: boolean }[],
+  ): Promise<void> {
+    const lost = found.filter(({ isLost }) => isLost);
+    return this.#updateCheckpoints((old) => {
+      if (old.label !== label) {
+        // A page that is still in use was in use in every earlier checkpoint that has its file.
+        const isEarlier = old.label.lastIncluded.index <= label.lastIncluded.index;
+        const sharesLoss = isEarlier && lost.some(({ file }) => old.root?.files.has(file));
+        return sharesLoss ? { ...old, isWhole: false } : old;
+      }
+      const added = found
+        .map(({ file, offset, what }) => dataCorruption(this.pages.pathOf(file), offset, what))
+        .filter(({ path }) => !old.damages.some((known) => known.path === path));
+      return { ...old, damages: [...old.damages, ...added], isWhole: lost.length === 0 };
+    });
   }
 
-  async #update(changed: Partial<Pick<DirectoryFindings, "snapshots" | "pages" | "log">>) {
+  #updateCheckpoints(change: (old: SurveyedCheckpoint) => SurveyedCheckpoint): Promise<void> {
+    const { checkpoint, others, wrongKinds } = this.#findings.pages;
+    const pages = {
+      checkpoint: checkpoint && change(checkpoint),
+      others: others.map(change),
+      wrongKinds,
+    };
+    return this.#update({ pages });
+  }
+
+  async #update(changed: Partial<Surveys>) {
     const surveys = { ...this.#findings, ...changed };
     this.#findings = await findingsOf(this.#contexts, this.#root, surveys);
   }
@@ -276,7 +317,8 @@ export class DirectoryRepair {
    * is rewritten from the snapshot on. Returns the name of the directory with the files set aside.
    */
   async mend(options: { readonly isAlone: boolean }): Promise<string> {
-    const { identity, state, log, snapshots, pages } = this.findings;
+    const { identity, log, snapshots, pages, spares } = this.findings;
+    const state = spares === undefined ? this.findings.state : this.wholeState;
     if (!this.canMend(options.isAlone) || identity === undefined || state === undefined) {
       const message = `${this.#options.directory} cannot be mended without data loss`;
       throw new EngineError("INVALID_REQUEST", message);
@@ -285,17 +327,22 @@ export class DirectoryRepair {
       names.map((name) => `${SNAPSHOTS_NAME}/${name}`),
     );
     const old = await dataFiles(this.#options);
-    if (pages.checkpoint?.damages.length) {
-      away.push(...old.filter((path) => path.startsWith(`${PAGES_NAME}/`)));
-    }
     const keptIn = await this.#begin();
-    let take: readonly string[] = [];
-    if (log.damages.length > 0) {
-      const prepared = { ...this.#prepared, segmentBytes: this.segmentBytes };
+    const prepared = { ...this.#prepared, segmentBytes: this.segmentBytes };
+    const base = log.stretches[0]?.map?.base.index ?? 0;
+    if (log.damages.length > 0 || (state.snapshot?.lastIncluded.index ?? 0) < base) {
       await rewriteLog(prepared, { identity, log, state, entries: this.entries(state) });
-      take = (await finishedFiles(prepared)).filter((path) => path.startsWith(`${LOG_NAME}/`));
       away.push(...old.filter((path) => path.startsWith(`${LOG_NAME}/`)));
     }
+    const used = this.checkpointOf(this.wholeState);
+    const isUsable = pages.checkpoint?.isWhole && pages.checkpoint.damages.length === 0;
+    if (!isUsable || (used !== undefined && used !== pages.checkpoint) || this.pages.isPatched) {
+      const folder = `${prepared.directory}/${PAGES_NAME}`;
+      const names = used?.root ? await this.pages.prepare(used.root, folder) : [];
+      const kept = new Set(names.map((name) => `${PAGES_NAME}/${name}`));
+      away.push(...old.filter((path) => path.startsWith(`${PAGES_NAME}/`) && !kept.has(path)));
+    }
+    const take = (await finishedFiles(prepared)).filter((path) => path !== IDENTITY_NAME);
     return this.#exchange(keptIn, away, take);
   }
 
@@ -318,8 +365,8 @@ export class DirectoryRepair {
   /** Removes the files prepared for a failed repair, and unlocks the directory. */
   async close(): Promise<void> {
     const { fileSystem } = this.#options;
-    for (const { file } of this.findings.log.files) await file.close();
-    this.#pageReader.close();
+    for (const { file } of this.#logFiles) await file.close();
+    this.pages.close();
     try {
       await this.#scratch.close();
       const path = this.#prepared.directory;
@@ -351,7 +398,7 @@ export class DirectoryRepair {
   ): Promise<string> {
     const { log, snapshots, pages } = this.#findings;
     // Windows cannot move a file that is open.
-    this.#pageReader.close();
+    this.pages.close();
     const wrongKinds = [snapshots, pages, log].flatMap((survey) => survey.wrongKinds);
     const others = [...this.#root.damages, ...wrongKinds]
       .map(({ path }) => path.slice(this.directory.length + 1))

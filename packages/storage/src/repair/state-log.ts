@@ -2,6 +2,7 @@ import { LOG_ORIGIN, type LogIndex, type LogStore } from "@d-engine/core";
 import type { LogContext } from "../log/log-context.js";
 import { LogReader } from "../log/log-reader.js";
 import { PendingWrites } from "../log/pending-writes.js";
+import { withTerm } from "../log/reconcile-snapshot.js";
 import { TermRuns } from "../log/term-runs.js";
 import type { ReadableState } from "./readable-state.js";
 import type { LogSurvey } from "./survey-log.js";
@@ -19,7 +20,10 @@ export function stateLog(context: LogContext, log: LogSurvey, state: ReadableSta
   const partWith = (index: LogIndex) => parts.find(({ upTo }) => index <= upTo);
   return {
     recovered: {
-      hardState: log.stretches.flatMap((stretch) => stretch.hardState ?? []).at(-1),
+      hardState: withTerm(
+        log.stretches.flatMap((stretch) => stretch.hardState ?? []).at(-1),
+        base.term,
+      ),
       base,
       last: state.last,
       commitIndex: state.committed,

@@ -1,5 +1,4 @@
-import type { SnapshotLabel } from "@d-engine/core";
-import type { CheckpointReader } from "@d-engine/core/internal";
+import type { LogId, SnapshotLabel } from "@d-engine/core";
 import { findWrongKinds, wrongKind } from "../directory/file-kinds.js";
 import { SNAPSHOT_FORMAT } from "../directory/identity-file.js";
 import {
@@ -9,16 +8,18 @@ import {
   readRoot,
 } from "../pages/find-checkpoint.js";
 import type { PageContext } from "../pages/page-context.js";
-import { pagesName, rootName } from "../pages/page-names.js";
-import type { PageReader } from "../pages/page-reader.js";
+import { rootName } from "../pages/page-names.js";
 import { asSnapshot } from "../pages/root-file.js";
 import { type FileDamage, naming } from "../storage-errors.js";
+import type { StoredPages } from "./stored-pages.js";
 import { collecting } from "./survey-root.js";
 
 /** The state of the `pages` directory, as far as it shows without reading the pages. */
 export interface CheckpointSurvey {
   /** `undefined` if a start would not look at a root. */
   readonly checkpoint: SurveyedCheckpoint | undefined;
+  /** The newest checkpoints that other roots and copies of roots describe, oldest first. */
+  readonly others: readonly SurveyedCheckpoint[];
   /** Paths of the wrong kind that the checkpoint does not need, or the directory itself. */
   readonly wrongKinds: readonly FileDamage[];
 }
@@ -31,55 +32,52 @@ export interface SurveyedCheckpoint {
   readonly root: FoundCheckpoint | undefined;
   /** Damage to the root and to its page files. */
   readonly damages: readonly FileDamage[];
-  /** The page files that must not be opened, because they are not regular files. */
-  readonly unusable: ReadonlySet<number>;
+  /** Whether no page is known to be lost. Not all damage loses one. */
+  readonly isWhole: boolean;
 }
 
-/** Verifies the root and the sizes of its files. `format` is `undefined` if the identity is lost. */
+/** Bounds the memory for roots. Still older ones only fill holes, and are read when needed. */
+const othersMax = 32;
+
+/** Verifies the roots and the sizes of their files. `format` is `undefined` if the identity is lost. */
 export async function surveyCheckpoint(
   context: PageContext,
+  stored: StoredPages,
   format: number | undefined,
 ): Promise<CheckpointSurvey> {
   const { directory, fileSystem } = context;
   const status = await naming("reading", directory, () => fileSystem.stat(directory));
   const misplaced = wrongKind(directory, status, "directory");
-  if (misplaced !== undefined) return { checkpoint: undefined, wrongKinds: [misplaced] };
+  const none = { checkpoint: undefined, others: [] };
+  if (misplaced !== undefined) return { ...none, wrongKinds: [misplaced] };
   const listing = await listPageFiles(context, () => undefined);
   const wrongKinds = await findWrongKinds(fileSystem, directory, listing.names, "file");
-  const name = format === SNAPSHOT_FORMAT ? undefined : listing.root;
-  if (name === undefined) return { checkpoint: undefined, wrongKinds };
-  const damages: FileDamage[] = [];
-  const root = await collecting(damages, () => readRoot(context, name));
-  const unusable = new Set<number>();
-  for (const [file, bytes] of root?.files ?? []) {
-    await collecting(damages, () => checkPageFile(context, file, bytes));
-    if (wrongKinds.some(({ path }) => path === `${directory}/${pagesName(file)}`))
-      unusable.add(file);
+  if (format === SNAPSHOT_FORMAT) return { ...none, wrongKinds };
+  await stored.add(listing);
+  const survey = async (rootPath: string, last: LogId, read: () => Promise<FoundCheckpoint>) => {
+    const damages: FileDamage[] = [];
+    const root = await collecting(damages, read);
+    for (const [file, bytes] of root?.files ?? []) {
+      if (stored.sizes.get(file) === bytes) continue;
+      await collecting(damages, () => checkPageFile(context, file, bytes));
+    }
+    const { label } = asSnapshot(rootPath, last, root?.content ?? new Uint8Array(0));
+    return { label, rootPath, root, damages, isWhole: damages.length === 0 };
+  };
+  const name = listing.root;
+  const checkpoint =
+    name &&
+    (await survey(`${directory}/${rootName(name)}`, name.lastIncluded, () =>
+      readRoot(context, name),
+    ));
+  const others: SurveyedCheckpoint[] = [];
+  const seen = new Set([checkpoint?.root && context.crc32(checkpoint.root.content)]);
+  for (const number of stored.numbers) {
+    const root = others.length < othersMax ? await stored.rootIn(number) : undefined;
+    if (root === undefined || seen.has(context.crc32(root.content))) continue;
+    seen.add(context.crc32(root.content));
+    others.unshift(await survey(stored.pathOf(number), root.lastIncluded, async () => root));
   }
-  const rootPath = `${directory}/${rootName(name)}`;
-  const { label } = asSnapshot(rootPath, name.lastIncluded, root?.content ?? new Uint8Array(0));
-  return {
-    checkpoint: { label, rootPath, root, damages, unusable },
-    wrongKinds: wrongKinds.filter(({ path }) => !damages.some((other) => other.path === path)),
-  };
-}
-
-/** Returns read access to a checkpoint whose root is intact. */
-export function checkpointReader(
-  { crc32 }: PageContext,
-  reader: PageReader,
-  { rootPath, unusable }: SurveyedCheckpoint,
-  { lastIncluded, content }: FoundCheckpoint,
-): CheckpointReader {
-  return {
-    crc32,
-    newest: lastIncluded,
-    pathOf: (file) => reader.pathOf(file),
-    read(file, offset, target) {
-      if (unusable.has(file)) return false;
-      reader.read(file, offset, target);
-      return true;
-    },
-    openRoot: async () => asSnapshot(rootPath, lastIncluded, content),
-  };
+  const isReported = ({ path }: FileDamage) => checkpoint?.damages.some((one) => one.path === path);
+  return { checkpoint, others, wrongKinds: wrongKinds.filter((damage) => !isReported(damage)) };
 }

@@ -9,6 +9,7 @@ import type { BatchCheck, LogReplay } from "../log/log-replay.js";
 import { LogRecovery, openSegment } from "../log/recover-log.js";
 import { checkRun } from "../log/run-decoder.js";
 import { type HeldSegment, Segment } from "../log/segment.js";
+import { readHeadOfAnySize } from "../log/segment-heads.js";
 import { parseSegmentName, segmentName } from "../log/segment-name.js";
 import { readBuffer, SegmentReader } from "../log/segment-reader.js";
 import { type FoundBatch, findLaterBatch } from "../log/segment-scan.js";
@@ -37,11 +38,13 @@ export interface LogSurvey {
 /**
  * Reads a whole log without changing it. Distinguishes damage from a torn tail as startup does, and
  * resumes at the next valid batch after any damage. Unlike startup, it decodes every entry. The
- * batches in `rejected` count as damaged even though they are well-formed.
+ * batches in `rejected` count as damaged even though they are well-formed. With the `kind`
+ * `spare`, it reads the purged segments that have not been reused yet.
  */
 export async function surveyLog(
   context: LogContext,
   rejected: readonly FileDamage[] = [],
+  kind: "segment" | "spare" = "segment",
 ): Promise<LogSurvey> {
   const checkBatch: BatchCheck = (batch, changes) => {
     const damage = rejected.find((other) => isSamePosition(other, batch));
@@ -60,14 +63,44 @@ export async function surveyLog(
     for (const name of names) {
       const parsed = parseSegmentName(name);
       const isFile = !wrongKinds.some(({ path }) => path === `${context.directory}/${name}`);
-      if (parsed.kind !== "segment" || !isFile) continue;
-      files.push(await openSegment(context, parsed.ordinal, "read"));
+      if (!("ordinal" in parsed) || parsed.kind !== kind || !isFile) continue;
+      files.push(await openSegment(context, parsed.ordinal, "read", name));
     }
-    return { ...(await new LogSurveyor(context, files, checkBatch).run()), wrongKinds, files };
+    const cuts = await extendShortFiles(context, files);
+    const found = await new LogSurveyor(context, files, checkBatch).run();
+    return withCuts({ ...found, wrongKinds, files }, cuts);
   } catch (error) {
     for (const { file } of files) await file.close();
     throw error;
   }
+}
+
+/** Gives the files that were cut short their old size, so that the batches before the cut count. */
+async function extendShortFiles(context: LogContext, files: HeldSegment[]): Promise<FileDamage[]> {
+  const cuts: FileDamage[] = [];
+  for (const [at, file] of files.entries()) {
+    const bytes = (await readHeadOfAnySize(context, file))?.record.segmentBytes ?? 0;
+    if (bytes <= file.bytes || bytes > segmentBytesMax) continue;
+    cuts.push(dataCorruption(file.path, file.bytes, `it has ${file.bytes} bytes, not ${bytes}`));
+    files[at] = { ...file, bytes };
+  }
+  return cuts;
+}
+
+const segmentBytesMax = 2 ** 31;
+
+/** The end of the log is known only if an unused sector lies between it and the cut. */
+function withCuts(log: LogSurvey, cuts: readonly FileDamage[]): LogSurvey {
+  if (cuts.length === 0) return log;
+  const last = log.stretches.at(-1)?.map?.current;
+  const isEndCut = cuts.some(
+    ({ path, offset }) => path === last?.path && (log.isTorn || last.end + SECTOR_BYTES > offset!),
+  );
+  const others = log.damages.filter(({ path }) => !cuts.some((cut) => cut.path === path));
+  const damages = [...cuts, ...others].sort(
+    (a, b) => Number(a.path > b.path) - Number(a.path < b.path),
+  );
+  return { ...log, damages, isEndLost: log.isEndLost || isEndCut };
 }
 
 const noLog: Omit<LogSurvey, "damages"> = {

@@ -32,6 +32,8 @@ export interface RootSurvey {
    * directory may then look intact but hold only part of the data.
    */
   readonly isHalfReplaced: boolean;
+  /** Whether the name of the start file says that the node has never seen another member. */
+  readonly hasStayedAlone: boolean | undefined;
 }
 
 /** Finishes an interrupted repair, as startup does, and otherwise changes nothing. */
@@ -59,7 +61,10 @@ export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> 
     ? undefined
     : await collecting(damages, () => identityOf(context));
   const isHalfReplaced = isDamaged(EXCHANGE_NAME) && present.includes(PREPARED_NAME);
-  return { identity: file?.identity, format: file?.format, damages, finished, isHalfReplaced };
+  const hasStayedAlone =
+    !present.includes(STARTS_NAME) && (present.includes(LONE_STARTS_NAME) || undefined);
+  const { identity, format } = file ?? {};
+  return { identity, format, damages, finished, isHalfReplaced, hasStayedAlone };
 }
 
 const fileNames = [
