@@ -20,6 +20,7 @@ import { nodeMutations } from "./node-mutations.js";
 import { ownershipMutations } from "./ownership-mutations.js";
 import { pageMutations } from "./page-mutations.js";
 import { pageRepairMutations } from "./page-repair-mutations.js";
+import { pageStoreMutations } from "./page-store-mutations.js";
 import { portMutations } from "./port-mutations.js";
 import { processMutations } from "./process-mutations.js";
 import { readMutations } from "./read-mutations.js";
@@ -57,5 +58,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...rescueMutations,
   ...pageMutations,
   ...pageRepairMutations,
+  ...pageStoreMutations,
   ...backupMutations,
 ];

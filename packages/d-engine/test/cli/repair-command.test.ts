@@ -76,7 +76,8 @@ async function repair(...args: readonly string[]) {
 
 async function report(...args: readonly string[]): Promise<Printed> {
   const { out, err } = await repair("--json", ...args);
-  expect(err).toBe("");
+  // A busy machine is slow enough for lines of progress.
+  expect(err.replace(/.* after \d+ s\n?/g, "")).toBe("");
   return JSON.parse(out);
 }
 
@@ -94,6 +95,8 @@ describe("d-engine repair", () => {
     { name: "the last sealed record", key: 40, left: 39 },
   ])("rolls back to before the damage in $name if data loss is accepted", async ({ key, left }) => {
     await fill(40);
+    // On a busy machine, the engine takes a checkpoint when it closes.
+    rmSync(join(dataDir, "pages"), { recursive: true, force: true });
     const offset = batchWith(`v${key}`);
     flip(segment(), offset + 100);
     expect(await refusal()).toContain(`${segment()} is damaged at byte ${offset}:`);
@@ -182,6 +185,25 @@ describe("d-engine repair", () => {
       affected: { keys: 1, items: [{ kind: "value", key: "k\n3" }], isLost: true },
     });
     expect(await held()).toEqual({ keys: 2, revision: fromClock });
+  });
+
+  it("names the keys that it has only in an older version", async () => {
+    {
+      await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
+      for (const value of ["old.", "new."]) {
+        await engine.client().put("k1", value.repeat(900));
+        await engine.admin.saveSnapshot();
+      }
+    }
+    for (const name of ["log", "snapshots"]) rmSync(join(dataDir, name), { recursive: true });
+    const files = readdirSync(join(dataDir, "pages")).map((name) => join(dataDir, "pages", name));
+    rmSync(files.find((file) => readFileSync(file).includes("new.new."))!);
+    expect((await repair()).out).toContain(
+      "older      1 keys, from the first to the last: puts and deletes after revision 1 may be missing",
+    );
+    expect((await report()).affected?.older).toEqual([
+      { from: "", to: null, keys: 1, revision: 1 },
+    ]);
   });
 
   it("leaves no files behind after it was killed, once the node starts", async () => {
