@@ -60,6 +60,20 @@ export class LeaseSalvage {
     return true;
   }
 
+  /** Whether the leases and their lists of keys are intact. */
+  get isIntact(): boolean {
+    return this.damaged.isEmpty && this.#unlisted.isEmpty;
+  }
+
+  /** Attaches the intact keys by the checkpoint's own index, which saves reading every record. */
+  *bindListed(leaseKeys: StoredTree, isIntact: (key: string) => boolean): Generator<void, void> {
+    for (const cell of leaseKeys.cells(ALL_KEYS)) {
+      const key = cell.key.slice(NUMBER_KEY_BYTES);
+      if (isIntact(key)) this.#restoration.bind(numberAt(cell.bytes, cell.keyFrom), key);
+      yield;
+    }
+  }
+
   /** Adds the collected leases again with their indexes, except implicit ones without a key. */
   *index(): Generator<void, void> {
     const [tree, clock] = [this.#tree, this.#clock];

@@ -11,6 +11,7 @@ import { cellsOf, type StoredTree } from "./stored-tree.js";
 /** Joins patches into one tree of records, and brings the older ones up to date from the history. */
 export class RecordSalvage {
   readonly patches: readonly Patch[];
+  readonly #ends: readonly string[];
   readonly #tree: Tree;
   readonly #records: TreeRecords;
   readonly #parts = new RecordParts();
@@ -23,6 +24,11 @@ export class RecordSalvage {
     this.#tree = tree;
     this.#records = new TreeRecords(tree);
     this.patches = patches;
+    this.#ends = patches.map(({ to }) => to);
+  }
+
+  patchOf(key: string): Patch {
+    return this.patches[lowerBound(this.#ends, key + lowestByte)]!;
   }
 
   /** Only the leaves at the edges of patches are read and copied. All others stay in their files. */
@@ -44,7 +50,6 @@ export class RecordSalvage {
   /** Applies the readable events to the holes. The history has the revisions [`oldest`, `newest`]. */
   *update(events: StoredTree, oldest: number, newest: number): Generator<void, void> {
     const after = this.patches.reduce((least, { revision }) => Math.min(least, revision), newest);
-    const ends = this.patches.map(({ to }) => to);
     const event = new EventCell();
     let wholeAfter: number | undefined = after;
     for (const { page } of events.leaves({ from: numberKey(after + 1), to: aboveEveryByte })) {
@@ -56,7 +61,7 @@ export class RecordSalvage {
         const { key, revision } = event.open({ cell: () => cell, pages: [page] } as Cursor);
         const isFirstOfRevision = getUint32(cell.bytes, cell.keyTo - 4) === 0;
         wholeAfter ??= isFirstOfRevision ? revision - 1 : revision;
-        const patch = this.patches[lowerBound(ends, key + lowestByte)]!;
+        const patch = this.patchOf(key);
         if (revision > patch.revision) this.#apply(event, events, patch);
       }
       yield;

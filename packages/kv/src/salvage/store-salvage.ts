@@ -79,9 +79,12 @@ export class StoreSalvage {
     yield* records.join();
     if (root) yield* records.update(this.#tree("events")!, root.oldestEventRevision, root.revision);
     yield* this.leases.collect(this.#leases.finish());
+    if (this.leases.isIntact) {
+      yield* this.leases.bindListed(this.#tree("leaseKeys")!, (key) => !records.patchOf(key).hole);
+    }
     let tallies: Tally[] = [];
     for (const [at, patch] of records.patches.entries()) {
-      if (patch.hole === undefined && root?.top("leaseKeys").size === 0) continue;
+      if (patch.hole === undefined && this.leases.isIntact) continue;
       tallies.push(yield* this.#examine(records, patch));
       if (records.patches[at + 1]?.hole === patch.hole) continue;
       this.#report(tallies);

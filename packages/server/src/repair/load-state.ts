@@ -90,7 +90,7 @@ async function replay(
     spiller,
     clock: nodeClock,
     onProgress: ({ phase, ...amount }) => {
-      const step = phase === "snapshot" ? "loading the snapshot" : "replaying the log";
+      const step = phase === "snapshot" ? "loading the state" : "replaying the log";
       pages.onProgress?.({ step, ...amount });
     },
   });
