@@ -4,7 +4,6 @@ import { describe, expect, it } from "vitest";
 import { KvStore } from "../kv-store.js";
 import { Forest } from "../pages/forest.js";
 import { Pager } from "../pages/pager.js";
-import { runToCompletion } from "../parts.js";
 import { recordValue } from "../records/record.js";
 import { TreeRecords } from "../records/tree-records.js";
 import { CheckpointRoot } from "../snapshot/checkpoint-root.js";
@@ -57,12 +56,12 @@ class Bed implements DamagedSource {
 
   salvage() {
     const damage = this.root ? new CheckpointLosses() : CheckpointLosses.total();
-    if (this.root) runToCompletion(damage.check(this, this.root));
+    if (this.root) Array.from(damage.check(this, this.root));
     const salvage = new StoreSalvage(this, this.root, damage);
     for (const [file, bytes] of [...this.files].reverse()) {
-      if (salvage.wants(file)) runToCompletion(salvage.fill(findTrees(this, file, bytes), file));
+      if (salvage.wants(file)) Array.from(salvage.fill(findTrees(this, file, bytes), file));
     }
-    runToCompletion(salvage.build(this.files.keys()));
+    Array.from(salvage.build(this.files.keys()));
     salvage.finish(1 as LogIndex);
     const { losses, forest } = salvage;
     return { losses, forest, values: valuesOf(new TreeRecords(forest.trees.records)) };
