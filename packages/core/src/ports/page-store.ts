@@ -34,8 +34,8 @@ export interface PageStore extends CheckpointReader {
   readonly isConverted: boolean;
   /** The total size of the page files. */
   readonly bytes: number;
-  /** The size of the page files that the newest checkpoint has given up. */
-  readonly unusedBytes: number;
+  /** The size of the page files that the newest checkpoint has given up, if it is known. */
+  readonly unusedBytes?: number | undefined;
   /** The free space on the disk, or `undefined` if it is unknown. */
   freeBytes(): number | undefined;
   /** Starts a new page file. The file is not deleted before the writer's `close`. */

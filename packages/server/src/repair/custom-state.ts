@@ -19,7 +19,7 @@ export async function hasCustomState(
   repair: DirectoryRepair,
   state: ReadableState,
 ): Promise<boolean> {
-  if (repair.checkpointOf(state) !== undefined) return false;
+  if (repair.usesCheckpoint(state)) return false;
   let hasOpaque = false;
   for await (const entries of repair.everyEntry()) {
     for (const { payload } of entries) {

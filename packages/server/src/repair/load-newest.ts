@@ -93,7 +93,7 @@ async function checkNext(pages: RepairPages, checked: Checked): Promise<boolean>
     await repair.judgePages(checkpoint, result.damages);
   } catch (error) {
     if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
-    await repair.rejectRoot(checkpoint, `it cannot be loaded: ${error.message}`);
+    await repair.rejectRoot(`it cannot be loaded: ${error.message}`, checkpoint);
   }
   return true;
 }

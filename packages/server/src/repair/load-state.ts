@@ -80,7 +80,10 @@ async function replay(
   const storage = {
     identity: identity ?? placeholderIdentity,
     snapshots: repair.snapshots(state),
-    pages: withRoot(pages, isSalvaged ? repair.scratch : repair.rootOf(state)),
+    pages: withRoot(
+      pages,
+      isSalvaged ? repair.scratch : repair.readerOf(repair.checkpointOf(state)),
+    ),
     log,
   };
   const spiller = inner.paged && new Spiller(repair.scratch, inner.paged, false);

@@ -52,7 +52,7 @@ export class ObservedPages implements PageStore {
     return this.#store.bytes;
   }
 
-  get unusedBytes(): number {
+  get unusedBytes(): number | undefined {
     return this.#store.unusedBytes;
   }
 

@@ -123,12 +123,27 @@ export class DirectoryRepair {
     return this.#findings.checkpoints.find(({ label }) => label === state?.snapshot);
   }
 
-  /** Opens the root of the checkpoint that `state` starts from, if any. @internal */
-  rootOf(state: ReadableState): Pick<CheckpointReader, "newest" | "openRoot"> | undefined {
-    const { root, rootPath = "" } = this.checkpointOf(state) ?? {};
-    if (root === undefined) return undefined;
-    const { lastIncluded: newest, content } = root;
-    return { newest, openRoot: async () => asSnapshot(rootPath, newest, content) };
+  /** Whether `state` starts from a checkpoint. @internal */
+  usesCheckpoint(state: ReadableState): boolean {
+    return this.checkpointOf(state) !== undefined;
+  }
+
+  /** Reads a checkpoint, if its root is intact. The caller must check the pages. @internal */
+  readerOf(checkpoint: SurveyedCheckpoint | undefined): CheckpointReader | undefined {
+    if (checkpoint?.root === undefined) return undefined;
+    const { lastIncluded: newest, content } = checkpoint.root;
+    return {
+      newest,
+      crc32: this.pages.crc32,
+      read: (...place) => this.pages.read(...place),
+      pathOf: (file) => this.pages.pathOf(file),
+      openRoot: async () => asSnapshot(checkpoint.rootPath, newest, content),
+    };
+  }
+
+  /** @deprecated Use `readerOf`. @internal */
+  get checkpoint(): CheckpointReader | undefined {
+    return this.readerOf(this.#findings.pages.checkpoint);
   }
 
   /** Takes the pages of a loaded state that do not fit in memory, until `close`. @internal */
@@ -190,7 +205,7 @@ export class DirectoryRepair {
 
   /** Returns a read-only store with the snapshot that a state starts from, if any. */
   snapshots(state: ReadableState): SnapshotStore {
-    const snapshot = this.checkpointOf(state) ? undefined : state.snapshot;
+    const snapshot = this.usesCheckpoint(state) ? undefined : state.snapshot;
     return snapshotsToRead(this.#contexts.snapshots, snapshot === undefined ? [] : [snapshot]);
   }
 
@@ -237,7 +252,7 @@ export class DirectoryRepair {
   /** Marks the snapshot or root that `state` starts from as damaged, because it cannot be loaded. */
   async rejectSnapshot(state: ReadableState, what: string): Promise<void> {
     const checkpoint = this.checkpointOf(state);
-    if (checkpoint !== undefined) return await this.rejectRoot(checkpoint, what);
+    if (checkpoint !== undefined) return await this.rejectRoot(what, checkpoint);
     const { snapshot } = state;
     const { snapshots: before } = this.#findings;
     invariant(
@@ -249,12 +264,23 @@ export class DirectoryRepair {
   }
 
   /** Marks a checkpoint's root as damaged. @internal */
-  rejectRoot({ label, rootPath }: SurveyedCheckpoint, what: string): Promise<void> {
+  rejectRoot(what: string, checkpoint = this.#findings.pages.checkpoint): Promise<void> {
     return this.#updateCheckpoints((old) => {
-      if (old.label !== label) return old;
-      const damages = [pathDamage(rootPath, what), ...old.damages];
+      if (old.label !== checkpoint?.label) return old;
+      const damages = [pathDamage(old.rootPath, what), ...old.damages];
       return { ...old, root: undefined, isWhole: false, damages };
     });
+  }
+
+  /** @deprecated Use `judgePages`. @internal */
+  async rejectPages(
+    places: readonly { path: string; offset: number; what: string }[],
+  ): Promise<void> {
+    const { checkpoint } = this.#findings.pages;
+    invariant(checkpoint !== undefined, "there is no checkpoint to reject");
+    const fileOf = (path: string) => Number(/\d+(?=\.pages$)/.exec(path));
+    const found = places.map((place) => ({ ...place, file: fileOf(place.path), isLost: true }));
+    if (found.length > 0) await this.judgePages(checkpoint, found);
   }
 
   /** Records the result of reading all pages of a checkpoint. @internal */

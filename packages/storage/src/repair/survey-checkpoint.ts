@@ -34,6 +34,8 @@ export interface SurveyedCheckpoint {
   readonly damages: readonly FileDamage[];
   /** Whether no page is known to be lost. Not all damage loses one. */
   readonly isWhole: boolean;
+  /** The page files that are missing, or are not regular files. */
+  readonly unusable: ReadonlySet<number>;
 }
 
 /** Bounds the memory for roots. Still older ones only fill holes, and are read when needed. */
@@ -57,12 +59,14 @@ export async function surveyCheckpoint(
   const survey = async (rootPath: string, last: LogId, read: () => Promise<FoundCheckpoint>) => {
     const damages: FileDamage[] = [];
     const root = await collecting(damages, read);
+    const unusable = new Set<number>();
     for (const [file, bytes] of root?.files ?? []) {
       if (stored.sizes.get(file) === bytes) continue;
+      if (!stored.sizes.has(file)) unusable.add(file);
       await collecting(damages, () => checkPageFile(context, file, bytes));
     }
     const { label } = asSnapshot(rootPath, last, root?.content ?? new Uint8Array(0));
-    return { label, rootPath, root, damages, isWhole: damages.length === 0 };
+    return { label, rootPath, root, damages, unusable, isWhole: damages.length === 0 };
   };
   const name = listing.root;
   const checkpoint =

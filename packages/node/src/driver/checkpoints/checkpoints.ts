@@ -103,7 +103,7 @@ export class Checkpoints {
 
   /** Shrinks the files to about the size of the state, for an operator. */
   async compact(): Promise<void> {
-    const { snapshots, pages, clock } = this.#setup;
+    const { snapshots, pages, state, clock } = this.#setup;
     await this.checkpointer.save();
     // A repair of damaged pages could use the snapshots and the log.
     await this.#scrubber.verify();
@@ -111,7 +111,7 @@ export class Checkpoints {
     for (let pass = 0; pass < passesMax && (await this.checkpointer.compact()); pass++);
     for (let ms = 0; ms < viewsWaitMs && !this.#isClosed; ms += pollMs) {
       await this.checkpointer.sweep();
-      if (pages.unusedBytes === 0) return;
+      if ((pages.unusedBytes ?? pages.bytes - state.counts.fileBytes) <= 0) return;
       await sleep(clock, pollMs);
     }
   }

@@ -3,7 +3,7 @@ import type { PagedState, PageStore } from "@d-engine/core/internal";
 
 export interface DiskPressureSetup {
   readonly state: Pick<PagedState, "disk" | "changedBytes" | "freedBytes" | "counts">;
-  readonly pages: Pick<PageStore, "isConverted" | "unusedBytes" | "freeBytes">;
+  readonly pages: Pick<PageStore, "isConverted" | "bytes" | "unusedBytes" | "freeBytes">;
   readonly budget: { readonly logBytes: number };
   readonly clock: Clock;
 }
@@ -45,7 +45,7 @@ export class DiskPressure {
     this.#isFull = state.disk?.isFull === true && pages.isConverted;
     if (!this.#isFull) return;
     const { fileBytes, liveBytes } = state.counts;
-    const { unusedBytes } = pages;
+    const { unusedBytes = pages.bytes - fileBytes } = pages;
     if (unusedBytes !== this.#unusedBytes) this.#unusedChangedMs = clock.nowMs();
     this.#unusedBytes = unusedBytes;
     this.#freeBytes = pages.freeBytes() ?? Number.POSITIVE_INFINITY;

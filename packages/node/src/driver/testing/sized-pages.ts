@@ -21,11 +21,6 @@ export class SizedPages implements PageStore {
     return [...this.#files.values()].reduce((sum, { length }) => sum + length, 0);
   }
 
-  get unusedBytes(): number {
-    const files = this.#unused((file) => file > Math.max(...this.#rooted));
-    return files.reduce((sum, file) => sum + this.#files.get(file)!.length, 0);
-  }
-
   freeBytes(): number {
     return Math.max(0, this.sizeBytes - this.bytes);
   }
