@@ -6,6 +6,8 @@ export {
   type ChangedPages,
   type CheckpointReader,
   type CleaningEffort,
+  DamagedPage,
+  type KnownDamage,
   type PagedState,
   PageFailure,
   type PageFileWriter,
@@ -14,3 +16,4 @@ export {
   type PageStore,
 } from "./ports/page-store.js";
 export type { StoreOrigin } from "./ports/storage-engine.js";
+export { shellWord } from "./shell-word.js";

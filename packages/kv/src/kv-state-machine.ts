@@ -17,11 +17,13 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
+import { DamagedPage } from "@d-engine/core/internal";
 import type { Access } from "./auth/access.js";
 import type { AuthState } from "./auth/auth-state.js";
 import { queryDenialOf } from "./auth/authorize.js";
 import { NamedPut } from "./auth/named-put.js";
 import { CommandAdmission } from "./check/command-admission.js";
+import { DamageGuard } from "./check/damage-guard.js";
 import { decodeLogged, decodeProposed } from "./check/decode-command.js";
 import type { CommandDemands } from "./check/demands.js";
 import { CommandInParts } from "./command-in-parts.js";
@@ -109,6 +111,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   readonly #namedPut = new NamedPut(this.#plainPut);
   readonly #plainLock = new PlainLock();
   readonly #admission: CommandAdmission;
+  #lastGuard: DamageGuard | undefined;
   #lastApplied = 0 as LogIndex;
 
   /** Throws `INVALID_REQUEST` listing every invalid limit. */
@@ -252,10 +255,32 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /**
    * Checks that a command may enter the log, without changing the state. Throws `INVALID_REQUEST`
    * if it is undecodable, has no operation, exceeds a limit or lacks a required timestamp. Throws
-   * `RATE_LIMITED` for a new key or lease when the store is full.
+   * `RATE_LIMITED` for a new key or lease when the store is full, and `DATA_CORRUPTION` if it needs
+   * a page that is known to be damaged.
    */
   validate(bytes: Uint8Array): void {
     this.#admission.check(bytes, this.#store);
+    this.#guard?.check(decodeProposed(bytes, this.limits));
+  }
+
+  /** Set while the store has damaged pages. */
+  get #guard(): DamageGuard | undefined {
+    const { count, version } = this.paged.pager.damage;
+    if (count === 0) return undefined;
+    if (this.#lastGuard?.version !== version || this.#lastGuard.store !== this.#store) {
+      this.#lastGuard = new DamageGuard(this.#store);
+    }
+    return this.#lastGuard;
+  }
+
+  /** False if the end of a lease would need a damaged page. @internal */
+  mayExpire(lease: number): boolean {
+    return this.#guard?.mayExpire(lease) ?? true;
+  }
+
+  /** Throws `DATA_CORRUPTION` if a compaction would need a damaged page. @internal */
+  prepareCompaction(revision: number): void {
+    this.#store.history.prepareCompaction(revision);
   }
 
   /**
@@ -415,12 +440,12 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    * ID) order. Returns `undefined` if none are due.
    */
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
-    return this.#store.leases.expiredAt(nowMs, undefined, undefined, after);
+    return this.expiryOf(this.#store.leases.deadlinesOn(false).due(nowMs, after));
   }
 
   /** Builds the command that expires as many of the first `due` leases as fit. @internal */
   expiryOf(due: Iterable<LeaseDeadline>): ExpireCommand | undefined {
-    return this.#store.leases.expiryOf(due);
+    return this.#store.leases.expiryOf(this.#guard?.expirable(due) ?? due);
   }
 
   /** Returns a client's lease, if it exists. */
@@ -542,7 +567,13 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    * it periodically, or an idle store keeps the memory of its compacted history.
    */
   reclaim(): boolean {
-    return this.#inProgress === undefined && this.#store.reclaim();
+    try {
+      return this.#inProgress === undefined && this.#store.reclaim();
+    } catch (error) {
+      // A page was intact in the cache, and was evicted in the middle of a change.
+      if (error instanceof DamagedPage) this.paged.pager.fail(error);
+      throw error;
+    }
   }
 
   /** Returns an immutable view in microseconds. Later writes copy the pages that they change. */

@@ -70,3 +70,7 @@ export function lowerBound(keys: readonly string[], key: string): number {
   }
   return low;
 }
+
+export function isSingleKey({ from, to }: KeyRange): boolean {
+  return to.length === from.length + 1 && to === from + lowestByte;
+}

@@ -35,6 +35,10 @@ export class StorePages implements PagedState {
     this.pager.onFailure = listener;
   }
 
+  get damage(): PagedState["damage"] {
+    return this.pager.damage;
+  }
+
   /** The current trees. */
   get forest(): Forest {
     return this.#machine.store().forest;

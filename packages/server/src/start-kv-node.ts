@@ -22,6 +22,7 @@ import { hasOlderProcesses } from "./local/older-processes.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
+import { damageReporter } from "./observability/damage-reporter.js";
 import { DiskSpace } from "./observability/disk-space.js";
 import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
@@ -152,6 +153,7 @@ async function openKvNode(
     diskSpace,
     realPath: owned.realPath,
     usesPages: true,
+    damageReporter: damageReporter(owned, hooks.logger),
     mayConvert: async () => !(await hasOlderProcesses(`${directory}/${LOCK_NAME}`, owned.system)),
   };
   const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
@@ -186,7 +188,14 @@ export async function startMemoryNode(
 
 type NodeFiles = Pick<StartedKvNode, "diskSpace"> & { readonly realPath?: string } & Pick<
     StartNodeSetup<unknown>,
-    "storage" | "joinInstanceId" | "directory" | "fileSystem" | "clock" | "usesPages" | "mayConvert"
+    | "storage"
+    | "joinInstanceId"
+    | "directory"
+    | "fileSystem"
+    | "clock"
+    | "usesPages"
+    | "mayConvert"
+    | "damageReporter"
   >;
 
 async function assembleKvNode(

@@ -22,7 +22,7 @@ import {
   type StampSource,
   startMember,
 } from "@d-engine/node";
-import type { LogTap } from "@d-engine/node/internal";
+import type { DamageReporter, LogTap } from "@d-engine/node/internal";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
 import type { DirectoryClaim } from "@d-engine/storage/internal";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
@@ -80,6 +80,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly stamps?: StampSource | undefined;
   /** @internal */
   readonly logTap?: LogTap | undefined;
+  /** @internal */
+  readonly damageReporter?: DamageReporter | undefined;
   /** Whether the state machine keeps its data in page files. @internal */
   readonly usesPages?: boolean | undefined;
   /** Whether no process of an older release shares the directory. @internal */
@@ -181,6 +183,7 @@ async function startSecured<Result>(
     logger,
     observer: diagnostics,
     logTap: setup.logTap,
+    damageReporter: setup.damageReporter,
     mayConvert: setup.mayConvert,
     lease,
     onProgress,

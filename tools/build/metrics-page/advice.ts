@@ -44,6 +44,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
     "`made` grows as fast as the log although the store does not: raise `spare_segments_max` if you have set it",
   snapshot_index: "far behind `applied_index`: checkpoints fail, and the log grows",
   checkpoints_total: "`failed` grows: see the log; usually the disk is full",
+  pages_damaged: "above 0: [repair the data](troubleshooting.md#damaged-data)",
   page_reads_total: "rises with every call: the keys in use do not fit in `cache_bytes`",
   page_live_bytes: "below a third of `page_file_bytes` for long: a download or backup is stuck",
   snapshots_total: "`failed` grows: see the log; usually the disk is full",

@@ -24,6 +24,7 @@ export function nodeProblems(report: NodeReport): Problem[] {
       "node",
       "There is no leader, so nothing can be written.",
     ),
+    ...when(report.damage !== undefined, "error", "store", sentence(report.damage)),
     ...when(divergence !== undefined, "error", "node", sentence(divergence?.message)),
     ...silent.flatMap(({ id, silentMs }) =>
       when(

@@ -100,7 +100,8 @@ export interface PagedState extends ChangedPages {
   };
   /** Makes the state use page files. Call it before anything is applied or restored. */
   attach(source: PageSource): void;
-  /** Calls `listener` once, when a page cannot be read. The state must not be used afterward. */
+  readonly damage: KnownDamage;
+  /** Calls `listener` once, when a read fails the state, which must not be used afterward. */
   onFailure(listener: (error: PageFailure) => void): void;
   /**
    * Like `flush`, between two commands. After the commit, `root` yields the records from which
@@ -117,12 +118,30 @@ export interface PagedState extends ChangedPages {
    * worth it. They change at most about `bytesMax` bytes.
    */
   clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined;
-  /** Returns steps that read every stored page and check it. Damage fails the state. */
+  /** Returns steps that read every stored page and check it. A whole pass updates `damage`. */
   scrub(): Iterator<void>;
+}
+
+/** The pages and large values that reads have found damaged. @internal */
+export interface KnownDamage {
+  readonly count: number;
+  /** The error of the earliest finding. */
+  readonly first: EngineError | undefined;
+  /** Whether the state stays in use after a finding. Otherwise it fails. @defaultValue always */
+  isTolerated: () => boolean;
+  /** Called when `count` has changed, possibly in the middle of a read or a command. */
+  onChange: (() => void) | undefined;
+  /** Returns a text for `recall`, or `undefined` if there is no damage. */
+  encode(): string | undefined;
+  /** Adopts the findings of an earlier run whose bytes are still damaged in the same way. */
+  recall(encoded: string): void;
 }
 
 /** How much garbage cleaning leaves: most under load, and least for an operator. @internal */
 export type CleaningEffort = "busy" | "idle" | "thorough";
 
-/** A page could not be read, or is damaged. The node is already stopping. @internal */
+/** A page could not be read, or is damaged. The state has reported it. @internal */
 export class PageFailure extends EngineError {}
+
+/** A `PageFailure` that fails only the read that met it. After any other, the node stops. @internal */
+export class DamagedPage extends PageFailure {}

@@ -139,4 +139,6 @@ export interface DirectoryMarks {
   readonly abandoned?: string | undefined;
   /** The markers of the latest committed terms, which the log may have purged. */
   readonly terms?: string | undefined;
+  /** The damaged pages that were known when the node last ran. @internal */
+  readonly damage?: string | undefined;
 }

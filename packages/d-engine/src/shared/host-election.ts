@@ -57,6 +57,8 @@ const takeoverStaggerMs = 25;
 const temporaryDelayMs = 300;
 /** The last host releases its ports only after the directory, so a successor tries this often. */
 const bindAttemptsMax = 10;
+/** A process gives up once the same page file has stopped its engine this often. */
+const failedReadsMax = 3;
 /** Errors that a retry cannot fix. */
 const permanent: ReadonlySet<string> = new Set([
   "DATA_CORRUPTION",
@@ -104,6 +106,8 @@ export class HostElection implements SharedSurroundings {
   /** Why this process's last attempt to host or to join failed, unless a host has served since. */
   #lastError: unknown;
   #failedBinds = 0;
+  /** How often each page file has stopped this process's engine. */
+  readonly #failedReads = new Map<string, number>();
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
   /** The connection that all clients share, opened for the first one or by `prepare`. */
@@ -267,6 +271,19 @@ export class HostElection implements SharedSurroundings {
     return permanent.has(error.code);
   }
 
+  /** Whether the engine would start again, only to stop with the same failure. */
+  #wouldRecur(failure: Error | undefined): boolean {
+    if (!isEngineError(failure) || isResourceShortage(failure)) return false;
+    const { code, message } = failure;
+    if (code !== "STORAGE_IO_ERROR") return code === "DATA_DIR_LOST" || code === "DATA_CORRUPTION";
+    // A bad sector fails every scrub. The error may come from a thread, which keeps only its text.
+    const file = /\d+\.pages\b/.exec(message)?.[0];
+    if (file === undefined) return false;
+    const count = (this.#failedReads.get(file) ?? 0) + 1;
+    this.#failedReads.set(file, count);
+    return count >= failedReadsMax;
+  }
+
   async #retryAfter(error: unknown): Promise<void> {
     this.logger.error("this process cannot host the engine right now; retrying", { error });
     this.#lastError = error;
@@ -286,7 +303,7 @@ export class HostElection implements SharedSurroundings {
       if (!this.#hasServed && (await isHostRemote(directory))) throw error;
       return await this.#visit(directory);
     }
-    if (isEngineError(failure, "DATA_DIR_LOST")) this.#stop(failure);
+    if (this.#wouldRecur(failure)) this.#stop(failure);
     if (this.isClosed) return;
     await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
   }
@@ -364,6 +381,7 @@ export class HostElection implements SharedSurroundings {
     this.#hiddenSinceMs = undefined;
     if (exit.kind === "lost" && this.#hasServed)
       throw new EngineError("DATA_DIR_LOST", exit.message);
+    if (exit.kind === "damaged") throw new EngineError("DATA_CORRUPTION", exit.message);
     // The lock allows only one takeover, but staggering the attempts avoids wasted work.
     const { isTemporary } = this.#config;
     await this.#pause(

@@ -47,6 +47,8 @@ export class EngineThread {
       this.#worker.on("message", (message: WorkerMessage) => {
         if (message.kind === "line") {
           if (logger !== undefined) writeLine(logger, unread, message.line);
+        } else if (message.kind === "warning") {
+          process.emitWarning(message.message, message.type, message.code);
         } else if (message.kind === "credentials") {
           void credentialsReply(provider!).then((reply) => this.#worker.postMessage(reply));
         } else if (message.kind === "ended") {

@@ -16,6 +16,18 @@ const parent = parentPort;
 const { config, asksForCredentials, localReads, port, unreadLines } = workerData as WorkerStart;
 const post = (message: WorkerMessage): void => parent.postMessage(message);
 
+// The application's listeners are in the parent thread, which also prints the warning.
+process
+  .removeAllListeners("warning")
+  .on("warning", ({ message, name, code, detail }: Error & { code?: string; detail?: string }) => {
+    post({
+      kind: "warning",
+      message: detail ? `${message}\n${detail}` : message,
+      type: name,
+      code,
+    });
+  });
+
 /** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
 async function runEngine(): Promise<Error | undefined> {
   try {

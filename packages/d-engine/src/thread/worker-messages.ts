@@ -37,6 +37,12 @@ export interface SentLine {
 export type WorkerMessage =
   | { readonly kind: "started"; readonly started: StartedWorker }
   | { readonly kind: "line"; readonly line: SentLine }
+  | {
+      readonly kind: "warning";
+      readonly message: string;
+      readonly type: string;
+      readonly code: string | undefined;
+    }
   /** Asks the parent for a `CredentialsReply`. */
   | { readonly kind: "credentials" }
   /** The engine failed to start or has stopped. `error` is `undefined` after a clean close. */

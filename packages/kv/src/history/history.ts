@@ -57,6 +57,8 @@ export class History implements HistoryEvents {
   #oldestEventRevision: number;
   /** Where the events that are not compacted begin. */
   #start: LogPosition = { ordinal: 0, bytes: 0 };
+  /** The start at which `sweep` met damage. It tries again after the next compaction. */
+  #stuckAt = -1;
 
   constructor(
     forest: Forest,
@@ -161,12 +163,21 @@ export class History implements HistoryEvents {
     this.#start = this.#log.positionOf(this.#oldestEventRevision);
   }
 
+  /** Reads the pages that `compact` would need. @throws PageFailure @internal */
+  prepareCompaction(revision: number): void {
+    this.#log.positionOf(Math.max(this.#oldestEventRevision, revision));
+  }
+
   /** Drops about `steps` compacted events. Returns whether more are left. */
   sweep(steps: number): boolean {
     const log = this.#log;
     const { ordinal } = this.#start;
-    if (log.dropped === ordinal) return false;
-    for (let left = steps; left > 0 && log.dropped < ordinal; ) left -= log.dropBefore(ordinal);
+    if (log.dropped === ordinal || ordinal === this.#stuckAt) return false;
+    for (let left = steps; left > 0 && log.dropped < ordinal && ordinal !== this.#stuckAt; ) {
+      const count = log.dropBefore(ordinal);
+      if (count === 0) this.#stuckAt = ordinal;
+      left -= count;
+    }
     this.#presence.trim();
     return log.dropped < ordinal;
   }

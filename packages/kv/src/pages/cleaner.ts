@@ -1,5 +1,6 @@
 import type { CleaningEffort } from "@d-engine/core/internal";
 import { Cell } from "./cell.js";
+import { isReadable } from "./damage-list.js";
 import { Page } from "./page.js";
 import type { FileUse, PageSpace } from "./page-space.js";
 import { SearchKey } from "./search-key.js";
@@ -25,10 +26,13 @@ export function chooseVictims(
   space: PageSpace,
   effort: CleaningEffort,
   bytesMax: number,
+  stuck: ReadonlySet<number>,
 ): ReadonlySet<number> {
   const { changedBytesMax: fileBytes } = space.pager.sizes;
   const limits = thresholds[effort];
-  const files = [...space.files].sort(([, a], [, b]) => liveShare(a) - liveShare(b));
+  const files = [...space.files]
+    .filter(([file]) => !stuck.has(file))
+    .sort(([, a], [, b]) => liveShare(a) - liveShare(b));
   let [live, garbage] = [0, 0];
   for (const [, { bytes, liveBytes }] of files) {
     live += Math.min(bytes, liveBytes);
@@ -57,16 +61,23 @@ function liveShare({ bytes, liveBytes }: FileUse): number {
 
 /**
  * Marks the pages and large values that lie in some files as changed, so that the next flushes
- * leave those files unused. The trees may change between steps.
+ * leave those files unused. The trees may change between steps. Damaged pages stay where they are,
+ * and the files that they may keep in use are added to `stuck`.
  */
-export function* relocate(trees: readonly Tree[], victims: ReadonlySet<number>): Generator<void> {
+export function* relocate(
+  trees: readonly Tree[],
+  victims: ReadonlySet<number>,
+  stuck: Set<number>,
+): Generator<void> {
   for (const tree of trees) {
     const relocation = new Relocation(tree, victims);
     while (relocation.step()) yield;
+    if (relocation.hasSkipped) for (const file of victims) stuck.add(file);
   }
 }
 
 class Relocation {
+  hasSkipped = false;
   readonly #tree: Tree;
   readonly #space: PageSpace;
   readonly #victims: ReadonlySet<number>;
@@ -107,7 +118,8 @@ class Relocation {
   #visit(given: Page, key: SearchKey | undefined): Page {
     const space = this.#space;
     const { pager } = space;
-    this.#bytesLeft -= pager.loadCold(given).end;
+    if (!this.#tryRead(() => pager.loadCold(given))) return given;
+    this.#bytesLeft -= given.end;
     let page = given.isStored && this.#victims.has(given.file) ? space.writable(given) : given;
     if (page.level === 0) return this.#moveValues(page);
     const first = key === undefined ? 0 : page.search(key);
@@ -128,6 +140,13 @@ class Relocation {
     return page;
   }
 
+  /** An error would lose the copies that this step has made, and the node would have to stop. */
+  #tryRead(read: () => unknown): boolean {
+    const isIntact = isReadable(read);
+    this.hasSkipped ||= !isIntact;
+    return isIntact;
+  }
+
   #moveValues(given: Page): Page {
     const space = this.#space;
     let page = given;
@@ -140,8 +159,15 @@ class Relocation {
           this.#from = this.#cell.open(page.bytes, page.offsets[index]!).key;
           return page;
         }
+        let bytes: Uint8Array;
+        if (
+          !this.#tryRead(() => {
+            bytes = space.pager.readValue(value);
+          })
+        )
+          continue;
         page = space.writable(page);
-        space.putValue(page, at, space.newValue(space.pager.readValue(value)));
+        space.putValue(page, at, space.newValue(bytes!));
         this.#bytesLeft -= value.length;
         hasMoved = true;
       }

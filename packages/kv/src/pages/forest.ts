@@ -30,6 +30,8 @@ export class Forest implements ChangedPages {
   storedRoots: readonly Page[] = [];
 
   readonly #all: readonly Tree[];
+  /** The files that cleaning could not empty, because of damage. */
+  readonly #stuckFiles = new Set<number>();
 
   constructor(pager?: Pager) {
     this.space = new PageSpace(pager);
@@ -58,20 +60,25 @@ export class Forest implements ChangedPages {
 
   /** See `PagedState.clean`. */
   clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined {
-    const victims = chooseVictims(this.space, effort, bytesMax);
-    return victims.size === 0 ? undefined : relocate(this.#all, victims);
+    if (this.space.pager.damage.count === 0) this.#stuckFiles.clear();
+    const victims = chooseVictims(this.space, effort, bytesMax, this.#stuckFiles);
+    return victims.size === 0 ? undefined : relocate(this.#all, victims, this.#stuckFiles);
   }
 
   /** See `PagedState.scrub`. Each step reads the newest stored roots, so it holds no files. */
   *scrub(): Generator<void> {
     const { pager } = this.space;
-    const check = new PageCheck(pager.source!, { damaged: ({ error }) => pager.fail(error) });
+    const check = new PageCheck(pager.source!, {
+      damaged: ({ address, error }) => pager.report(address, error),
+    });
+    const endPass = pager.damage.beginPass();
     for (let at = 0; at < this.storedRoots.length; at++) {
       for (let from: string | undefined = ""; from !== undefined; ) {
         from = check.step(this.storedRoots[at]!, from, pager.sizes.pageBytes * pagesPerScrubStep);
         yield;
       }
     }
+    endPass();
   }
 
   /**

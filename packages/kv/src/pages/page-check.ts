@@ -2,9 +2,9 @@ import { countWork, type EngineError, isEngineError } from "@d-engine/core";
 import type { PageSource } from "@d-engine/core/internal";
 import { ADDRESS_BYTES, type Address, endToProbe, LargeValue, readAddress } from "./address.js";
 import { Cell } from "./cell.js";
+import { pageDamage } from "./damage-list.js";
 import { Page, POINTER_BYTES } from "./page.js";
 import { NO_OFFSETS } from "./page-cache.js";
-import { pageDamage } from "./pager.js";
 import { SearchKey } from "./search-key.js";
 
 /** A page or large value that cannot be read, and the cells that are lost with it. */

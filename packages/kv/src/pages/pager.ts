@@ -1,6 +1,7 @@
 import { countWork, EngineError, invariant, isEngineError } from "@d-engine/core";
 import { PageFailure, type PageSource } from "@d-engine/core/internal";
 import { type Address, endToProbe, type LargeValue } from "./address.js";
+import { DamageList, pageDamage } from "./damage-list.js";
 import { FilePins } from "./file-pins.js";
 import type { Page } from "./page.js";
 import { Cached, Frames, PageCache } from "./page-cache.js";
@@ -28,14 +29,15 @@ export const PAGE_SIZES: PageSizes = Object.freeze({
  * Reads pages and large values on demand, checks them, and caches them. Without a source, all pages
  * stay in memory as changed ones.
  *
- * A failed read is final: it is reported once, and every later read throws the same error, so that
- * damage never looks like a missing key (rule: damage-is-never-served).
+ * Damage fails only the reads that need it, if it is tolerated. Any other failure is final: it is
+ * reported once, and every later read throws the same error (rule: damage-is-never-served).
  */
 export class Pager {
   readonly sizes: PageSizes;
   readonly cache: PageCache;
   readonly frames: Frames;
   readonly pins = new FilePins();
+  readonly damage = new DamageList(() => this.source!);
   source: PageSource | undefined;
   onFailure: ((error: PageFailure) => void) | undefined;
   /** The number of pages and values read from files. */
@@ -96,7 +98,13 @@ export class Pager {
     return bytes;
   }
 
-  /** Reports damage or a failed read, and throws. */
+  /** Records why `address` cannot be read, and returns the error. Throws it if it is final. */
+  report(address: Address, error: EngineError): PageFailure {
+    if (error.code !== "DATA_CORRUPTION" || !this.damage.isTolerated()) this.fail(error);
+    return this.damage.add(address, error);
+  }
+
+  /** Fails the state for good, and throws. */
   fail(error: EngineError): never {
     if (this.#failure === undefined) {
       const { code, message } = error;
@@ -114,47 +122,38 @@ export class Pager {
     page.use(frame);
     if (!page.parse()) {
       page.drop(this.frames);
-      this.fail(pageDamage(this.source!, page, "it is not a valid page"));
+      throw this.report(page, pageDamage(this.source!, page, "it is not a valid page"));
     }
     this.cache.add(page, page.memoryBytes, isCold);
   }
 
   #checkLength(address: Address): void {
     const end = endToProbe(address);
-    if (end !== undefined) this.#readBytes(address.file, end, new Uint8Array(1));
+    if (end !== undefined) this.#readBytes(address, end, new Uint8Array(1));
   }
 
   #readChecked(address: Address, target: Uint8Array): void {
     this.reads++;
     countWork("reading keys", stepsPerRead + target.length / 1024);
-    this.#readBytes(address.file, address.offset, target);
+    this.#readBytes(address, address.offset, target);
     if ((this.source!.crc32(target) | 0) !== address.crc) {
-      this.fail(pageDamage(this.source!, address, "its checksum does not match"));
+      throw this.report(address, pageDamage(this.source!, address, "its checksum does not match"));
     }
   }
 
-  #readBytes(file: number, offset: number, target: Uint8Array): void {
+  #readBytes(address: Address, offset: number, target: Uint8Array): void {
     const { source } = this;
     if (this.#failure !== undefined) throw this.#failure;
     invariant(source !== undefined, "reading a page that was never stored");
     let exists: boolean;
     try {
-      exists = source.read(file, offset, target);
+      exists = source.read(address.file, offset, target);
     } catch (error) {
       if (!isEngineError(error) || error.code === "CLOSED") throw error;
-      this.fail(error);
+      throw this.report(address, error);
     }
     if (!exists) throw viewExpired();
   }
-}
-
-/** Returns the error for a stored page or value that cannot be used. */
-export function pageDamage(source: PageSource, address: Address, what: string): EngineError {
-  return new EngineError(
-    "DATA_CORRUPTION",
-    `${source.pathOf(address.file)} is damaged at byte ${address.offset}: ${what}; run ` +
-      "'d-engine repair' to see which keys are affected and what can be done",
-  );
 }
 
 function viewExpired(): EngineError {

@@ -3,6 +3,7 @@ import { invariant } from "@d-engine/core";
 import { NO_BYTES, putVarint } from "./bytes.js";
 import { Cell, cellBytes } from "./cell.js";
 import { Cursor } from "./cursor.js";
+import { isReadable } from "./damage-list.js";
 import { LeafHints } from "./leaf-hints.js";
 import { type Page, POINTER_BYTES } from "./page.js";
 import type { PageSpace } from "./page-space.js";
@@ -153,12 +154,17 @@ export class Tree extends TreeReader {
     this.#rebalance(0);
   }
 
-  /** Removes the first leaf, or only its first `countMax` cells. Returns how many it removed. */
+  /**
+   * Removes the first leaf, or only its first `countMax` cells. Returns how many it removed, which is
+   * 0 if damage is in the way.
+   */
   removeFirst(countMax: number): number {
     const { cursor } = this;
-    cursor.seekRank(this.top, 0);
-    const { size } = cursor.pages[0]!;
-    if (size > countMax || cursor.top === 0) {
+    if (!isReadable(() => cursor.seekRank(this.top, 0))) return 0;
+    const { size, hasLargeValues } = cursor.pages[0]!;
+    const isPartial = size > countMax || cursor.top === 0;
+    if ((isPartial || hasLargeValues) && !isReadable(() => cursor.leaf)) return 0;
+    if (isPartial) {
       const count = Math.min(size, countMax);
       this.own().remove(0, count);
       this.#grow(-count);
@@ -249,7 +255,7 @@ export class Tree extends TreeReader {
 
   /** Removes empty pages and merges sparse ones along the cursor, from `lowest` up. */
   #rebalance(lowest: number): void {
-    const { space, pager } = this;
+    const { space } = this;
     const { pages, indexes, top } = this.cursor;
     for (let level = lowest; level < top; level++) {
       const page = pages[level]!;
@@ -262,11 +268,16 @@ export class Tree extends TreeReader {
         return;
       } else if (!this.#merge(parent, at - 1) && !this.#merge(parent, at)) return;
     }
-    while (this.top.level > 0 && pager.load(this.top).count === 1) {
+    while (this.top.level > 0 && this.#tryLoad(this.top) && this.top.count === 1) {
       const old = this.top;
       this.top = old.child(0);
       space.release(old);
     }
+  }
+
+  /** Rebalancing is optional, so a damaged neighbor must not fail a write. */
+  #tryLoad(page: Page): boolean {
+    return page.frame !== undefined || isReadable(() => this.pager.load(page));
   }
 
   /** Merges the child at `at` with the next one if that leaves a quarter of a page free. */
@@ -274,6 +285,7 @@ export class Tree extends TreeReader {
     if (at < 0 || at + 1 >= parent.count) return false;
     const bytes = parent.childBytes(at) + parent.childBytes(at + 1);
     if (bytes * 4 > this.#pageBytes * 3) return false;
+    if (!this.#tryLoad(parent.child(at)) || !this.#tryLoad(parent.child(at + 1))) return false;
     const left = this.#ownChild(parent, at);
     const right = this.pager.load(parent.child(at + 1));
     const { keyFrom, keyTo } = cell.open(parent.bytes, parent.offsets[at + 1]!);

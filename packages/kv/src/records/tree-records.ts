@@ -2,7 +2,7 @@ import { countWork } from "@d-engine/core";
 import type { Cursor } from "../pages/cursor.js";
 import type { Tree } from "../pages/tree.js";
 import type { TreeReader } from "../pages/tree-reader.js";
-import type { KeyRange } from "../prefix-range.js";
+import { isSingleKey, type KeyRange } from "../prefix-range.js";
 import type { KvRecord } from "./record.js";
 import { RecordParts } from "./record-parts.js";
 import type { IndexedRecords, RecordVisitor } from "./record-reader.js";
@@ -49,7 +49,13 @@ export class TreeRecords implements IndexedRecords {
   walk({ from, to }: KeyRange, visit: RecordVisitor): void {
     const cursor = this.#tree.cursorAt(from);
     let visited = 0;
-    for (let has = cursor.settle(); has; has = cursor.next()) {
+    // The next leaf may be damaged, and a single key does not need it.
+    const isOneKey = isSingleKey({ from, to });
+    for (
+      let has = isOneKey ? cursor.isValid : cursor.settle();
+      has;
+      has = !isOneKey && cursor.next()
+    ) {
       visited++;
       if (!this.#visit(cursor, visit, "", to)) break;
     }

@@ -1,6 +1,7 @@
 import type { OpenedStorage } from "@d-engine/core";
 import { ClockWatch, type Logger, type RaftNode, silentLogger } from "@d-engine/core";
 import { ClusterTime } from "./cluster-time.js";
+import { DamageMonitor } from "./condition/damage-monitor.js";
 import { NodeCondition } from "./condition/node-condition.js";
 import { CoreLoop } from "./core-loop.js";
 import { type DriverSetup, nodeOf } from "./driver-setup.js";
@@ -38,6 +39,7 @@ export class DriverParts<Result> {
   readonly silence: LeaderSilence;
   readonly loop: CoreLoop<Result>;
   readonly condition: NodeCondition;
+  readonly damage: DamageMonitor;
   readonly requests: Requests<Result>;
   readonly snapshots: Snapshots;
   readonly leadership: Leadership;
@@ -55,6 +57,7 @@ export class DriverParts<Result> {
     const node = nodeOf(setup, recovered);
     this.logger = logger;
     this.node = node;
+    this.damage = new DamageMonitor(setup, node);
     this.logTap = logTap;
     this.time = new ClusterTime(clock, setup.stamps);
     this.time.restored(tail);
@@ -134,6 +137,7 @@ export class DriverParts<Result> {
   async #quiesce(): Promise<void> {
     await this.snapshots.close(this.lifecycle.failure === undefined);
     await this.logTap?.closing();
+    this.damage.save();
   }
 
   /** The error that calls are currently rejected with, if any. */

@@ -24,6 +24,16 @@ import type { LeaseFeed } from "./reads/lease-feed.js";
 import type { Recovered } from "./recovery/recovery.js";
 import type { CommandLimit } from "./writes/command-size.js";
 
+/** How the program around a node reports damage. @internal */
+export interface DamageReporter {
+  /** The command line that inspects this node's directory. */
+  readonly repairCommand: string;
+  /** Called for the first finding, and at each start while there is damage. */
+  found(report: string): void;
+  /** Called when damage stops the node, before it releases the directory. */
+  stopping(report: string): void;
+}
+
 /** The dependencies and settings of a driver. */
 export interface DriverSetup<Result> {
   /** Owned by the driver once `start` is called, even if `start` fails. */
@@ -87,6 +97,8 @@ export interface DriverSetup<Result> {
   readonly lease?: LeaseFeed | undefined;
   /** @internal */
   readonly logTap?: LogTap | undefined;
+  /** @internal */
+  readonly damageReporter?: DamageReporter | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
   /** Aborts startup. `start` rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;

@@ -163,6 +163,11 @@ export class Driver<Result> {
     return (refusal ?? dispute)?.message;
   }
 
+  /** Names the damaged pages and the remedy, or is `undefined` if none are known. @internal */
+  get damage(): string | undefined {
+    return this.#parts.damage.report;
+  }
+
   /** Whether no call is in flight. */
   get isIdle(): boolean {
     return this.#requests.idle;
@@ -423,6 +428,7 @@ export class Driver<Result> {
       ...this.#parts.snapshots.metrics(),
       ...this.#parts.loop.metrics(),
       logBytes: this.logBytes,
+      pagesDamaged: this.#parts.damage.count,
     };
   }
 

@@ -1,5 +1,4 @@
 import type { Entry, LogIndex, Reply, RoleChange, SnapshotWork } from "@d-engine/core";
-import { PageFailure } from "@d-engine/core/internal";
 import type { CoreLoopEvents } from "./core-loop.js";
 import type { DriverParts } from "./driver-parts.js";
 
@@ -87,6 +86,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
   failed(error: Error): void {
     const { logger, lifecycle } = this.#parts;
     logger.error(`stopping the node: ${error.message}`, { error });
+    this.#parts.damage.stopping(error);
     lifecycle.fail(error);
     this.#endCalls(error);
   }
@@ -96,14 +96,10 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     const { loop, lifecycle, condition, requests, snapshots, ticks, takingPart } = this.#parts;
     if (takingPart.refusal === undefined) loop.post({ kind: "tick" });
     if (lifecycle.state === "running") condition.tick(lateMs);
+    this.#parts.damage.save();
     requests.tick();
     snapshots.tick();
-    try {
-      if (lifecycle.state === "running") ticks.tick();
-    } catch (error) {
-      // The state has reported it, and the node is stopping.
-      if (!(error instanceof PageFailure)) throw error;
-    }
+    if (lifecycle.state === "running") ticks.tick();
     this.endIfDone();
   }
 

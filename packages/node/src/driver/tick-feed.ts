@@ -1,3 +1,4 @@
+import { DamagedPage, PageFailure } from "@d-engine/core/internal";
 import { isUnreadableState } from "./unreadable-state.js";
 
 interface Listener {
@@ -33,6 +34,14 @@ export class TickFeed {
   }
 
   tick(): void {
-    for (const { tick } of this.#listeners) tick();
+    for (const { tick } of this.#listeners) {
+      try {
+        tick();
+      } catch (error) {
+        if (!(error instanceof PageFailure)) throw error;
+        // The state has reported it. Unless the node is stopping, the other tasks must still run.
+        if (!(error instanceof DamagedPage)) return;
+      }
+    }
   }
 }

@@ -2,8 +2,8 @@ import { type EngineError, isEngineError } from "@d-engine/core";
 import { PageFailure } from "@d-engine/core/internal";
 
 /**
- * Whether a read of the state threw because the node is stopping: a page has failed, which the state
- * has reported, or the page files are closed. Background work must not let such an error escape.
+ * Whether a read of the state threw because a page has failed, which the state has reported, or
+ * because the page files are closed. Background work must not let such an error escape.
  */
 export function isUnreadableState(error: unknown): error is EngineError {
   return error instanceof PageFailure || isEngineError(error, "CLOSED");

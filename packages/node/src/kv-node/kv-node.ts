@@ -14,6 +14,7 @@ import {
 } from "@d-engine/codec";
 import { isWaitingExchange } from "@d-engine/codec/internal";
 import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-engine/core";
+import { DamagedPage } from "@d-engine/core/internal";
 import {
   type KeyRange,
   type KvStateMachine,
@@ -234,7 +235,8 @@ export class KvNode implements LocalNode {
     for (const task of [maintenance, wallClock]) {
       driver.ticks.subscribe(
         () => task.tick(),
-        () => task.dueMs,
+        // A lease that damage keeps from expiring is always due, and idle ticks serve the others.
+        () => (store.paged.damage.count > 0 ? Number.POSITIVE_INFINITY : task.dueMs),
       );
     }
     driver.ticks.subscribe(() => urgent.tick());
@@ -284,7 +286,15 @@ export class KvNode implements LocalNode {
       limitWarnings: this.limitWarnings,
       ...(this.backupReport && { backups: this.backupReport() }),
       divergence: this.integrity?.monitor.alarm,
+      ...(this.#damage !== undefined && { damage: this.#damage }),
     };
+  }
+
+  /** Anyone may ask for the status, so a store with users does not show its paths. */
+  get #damage(): string | undefined {
+    const { damage } = this.driver;
+    if (damage === undefined || !this.store.auth.enabled) return damage;
+    return "the stored data is damaged, and the node's log says where. Stop the node, and run d-engine repair on its data directory";
   }
 
   /** From now on, admits only writes that are within every member's limits. @internal */
@@ -301,7 +311,13 @@ export class KvNode implements LocalNode {
 
   health(): Health {
     const { state, waitsFor, condition } = this.driver;
-    return judgeHealth({ state, waitsFor, refusals: this.refusals?.(), ...condition.facts() });
+    return judgeHealth({
+      state,
+      waitsFor,
+      refusals: this.refusals?.(),
+      damage: this.#damage,
+      ...condition.facts(),
+    });
   }
 
   get isOnlyMember(): boolean {
@@ -585,6 +601,7 @@ export class KvNode implements LocalNode {
   #proposeMaintenance(command: MaintenanceCommand, stampMs: number): Promise<void> {
     const bytes = encodeKvWrite(this.#maintenanceSlab, command);
     if (command.kind === "compact") {
+      this.store.prepareCompaction(command.revision);
       const { enabled } = this.store.auth;
       const named = enabled ? withIdentity(this.#maintenanceSlab, bytes, LOCAL_IDENTITY) : bytes;
       return this.driver.proposeSystem(named);
@@ -640,6 +657,10 @@ function finishApplied<T>(finish: (outcome: WriteOutcome) => T, outcome: WriteOu
   try {
     return finish(outcome);
   } catch (error) {
+    if (error instanceof DamagedPage) {
+      const message = `the write was applied, but its result cannot be read: ${error.message}`;
+      throw new EngineError("OUTCOME_UNKNOWN", message, { cause: error });
+    }
     throw isUnreadableState(error) ? stoppedWhileProposed(error) : error;
   }
 }

@@ -73,6 +73,8 @@ export interface LocalNodeStatus {
   readonly backups?: BackupReport;
   /** Set while the data of some member is known to differ from this node's. */
   readonly divergence?: DivergenceReport | undefined;
+  /** See `NodeReport.damage`. */
+  readonly damage?: string;
 }
 
 /** The comparison of a node's data with that of the other members. */

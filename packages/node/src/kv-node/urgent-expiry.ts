@@ -100,10 +100,12 @@ export class UrgentExpiry {
   /** Returns false if it has left some out, because `leasesMax` are in flight. */
   #propose(due: readonly LeaseDeadline[], leasesMax: number): boolean {
     const { store, propose } = this.#setup;
-    const added = due.filter(({ id }) => !this.#inFlight.has(id));
+    const added = due.filter(({ id }) => !this.#inFlight.has(id) && store.mayExpire(id));
     for (let at = 0; at < added.length; ) {
       if (this.#inFlight.size >= leasesMax) return false;
-      const command = store.expiryOf(added.slice(at, at + EXPIRE_LEASES_MAX))!;
+      const command = store.expiryOf(added.slice(at, at + EXPIRE_LEASES_MAX));
+      // The filter above has found further damage.
+      if (command === undefined) return false;
       at += command.leases.length;
       for (const { id } of command.leases) this.#inFlight.add(id);
       const done = (): void => {

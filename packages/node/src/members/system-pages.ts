@@ -21,6 +21,7 @@ export function withSystemRecords(
     get counts() {
       return inner.counts;
     },
+    damage: inner.damage,
     attach: (source) => inner.attach(source),
     onFailure: (listener) => inner.onFailure(listener),
     flush: (file) => inner.flush(file),

@@ -1,4 +1,5 @@
 import { type Clock, countWork } from "@d-engine/core";
+import { DamagedPage } from "@d-engine/core/internal";
 import type { KvEvent, RevisionEvents } from "@d-engine/kv";
 import type { HubWatch } from "./hub-watch.js";
 import { comparisonsPerStep, ListedEvents, type RangeEvents } from "./shared-event-batch.js";
@@ -16,6 +17,8 @@ export interface CatchUpSetup {
   readonly caughtUp: (watch: HubWatch) => void;
   /** Called when the next revision that a watch needs has been compacted. */
   readonly compacted: (watch: HubWatch) => void;
+  /** Called when the history that a watch has yet to read is damaged. */
+  readonly damaged: (watch: HubWatch, error: DamagedPage) => void;
   /** Runs a slice, unless the store can no longer be read. */
   readonly reading: (slice: () => void) => void;
 }
@@ -39,6 +42,8 @@ export class CatchUp {
   #fromAhead = false;
   #start = 0;
   #cost = 0;
+  /** The last revision that the current slice may have delivered to a watch. */
+  #offered = 0;
 
   constructor(setup: CatchUpSetup) {
     this.#setup = setup;
@@ -79,10 +84,25 @@ export class CatchUp {
     this.#fromAhead = !this.#fromAhead;
     this.#start = this.#chooseStart();
     this.slices += 1;
-    const reached = this.#walk();
+    const reached = this.#walkUntilDamage();
     for (const watch of this.#parking) this.#reading.delete(watch);
     this.#parking = [];
     for (const watch of [...this.#reading]) this.#advance(watch, reached);
+  }
+
+  /** After damage, ends the watches that the slice has reached, and advances none. */
+  #walkUntilDamage(): number {
+    this.#offered = this.#start;
+    try {
+      return this.#walk();
+    } catch (error) {
+      if (!(error instanceof DamagedPage)) throw error;
+      for (const watch of [...this.#reading]) {
+        const next = nextOf(watch);
+        if (next >= this.#start && next <= this.#offered) this.#setup.damaged(watch, error);
+      }
+      return 0;
+    }
   }
 
   #chooseStart(): number {
@@ -142,6 +162,7 @@ export class CatchUp {
     const { revision } = batch.of;
     // Skip watches that are behind this pass (they would see a gap) or already past this revision.
     if (phase.next < this.#start || revision < phase.next) return;
+    this.#offered = revision;
     this.#cost += 1;
     if (watch.isHalfFull) {
       watch.phase = { kind: "parked", next: revision };

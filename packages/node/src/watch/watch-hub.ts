@@ -1,5 +1,6 @@
 import type { CancelSignal } from "@d-engine/core";
 import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
+import { DamagedPage } from "@d-engine/core/internal";
 import { type KeyRange, lowestByte, type RevisionEvents } from "@d-engine/kv";
 import { notServing } from "../driver/driver-errors.js";
 import { isUnreadableState } from "../driver/unreadable-state.js";
@@ -108,6 +109,7 @@ export class WatchHub implements WatchOwner {
       wake: (watch) => this.wake(watch),
       caughtUp: (watch) => this.#caughtUp(watch),
       compacted: (watch) => this.#compacted(watch),
+      damaged: (watch, error) => this.#end(watch, error, "kept"),
       reading: (slice) => this.#readHistory(slice),
     });
     source.onEvents = (events) => this.#onEvents(events);
@@ -241,7 +243,8 @@ export class WatchHub implements WatchOwner {
     try {
       return watch.notify();
     } catch (error) {
-      this.#closeIfUnreadable(error);
+      if (error instanceof DamagedPage) this.#end(watch, error, "kept");
+      else this.#closeIfUnreadable(error);
       return 0;
     }
   }

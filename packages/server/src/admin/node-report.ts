@@ -15,6 +15,7 @@ export function reportOf(status: LocalNodeStatus, space?: StoreUsage): NodeRepor
     ...{ authEnabled, lacksClusterSecret, limitWarnings },
     ...(status.backups && { backups: status.backups }),
     ...(space && { space }),
+    ...(status.damage && { damage: status.damage }),
     ...(status.divergence && { divergence: status.divergence }),
     peers: peers.map(({ id, matchIndex, silentMs }) => ({ id, matchIndex, silentMs })),
   };

@@ -21,4 +21,5 @@ export const PAGE_METRICS: readonly MetricRow[] = [
   pageMetric("page_reads_total", "pages and values that were not in the cache", "pageReads"),
   pageMetric("page_cleanings_total", "passes that rewrote sparse page files", "pageCleanings"),
   pageMetric("page_scrubs_total", "passes that verified all stored pages", "pageScrubs"),
+  pageMetric("pages_damaged", "pages and values that are known to be damaged", "pagesDamaged"),
 ];

@@ -30,6 +30,7 @@ export function status(node: LocalNode): ServeUnary {
       version: VERSION,
       authEnabled: now.authEnabled ?? false,
       lacksClusterSecret: now.lacksClusterSecret ?? false,
+      damage: now.damage ?? "",
       limitWarnings: [...(now.limitWarnings ?? [])],
       ...(now.backups && {
         backups: {

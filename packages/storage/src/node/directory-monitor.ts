@@ -101,6 +101,11 @@ export class DirectoryMonitor implements DirectoryLock {
     this.#store?.onLost(error);
   }
 
+  /** Stops the guest processes, whose takeover would meet the same damage. */
+  announceDamage(message: string): void {
+    this.#lock.announceLoss(message, "damaged");
+  }
+
   release(): Promise<void> {
     this.#released ??= this.#release();
     return this.#released;

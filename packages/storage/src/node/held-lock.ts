@@ -59,8 +59,8 @@ export class HeldLock implements DirectoryLock {
   }
 
   /** Tells the guest processes that are waiting for this holder to stop instead of taking over. */
-  announceLoss(message: string): void {
-    this.#parts.socket.announceLoss(message);
+  announceLoss(message: string, kind: "lost" | "damaged" = "lost"): void {
+    this.#parts.socket.announceLoss(message, kind);
   }
 
   release(): Promise<void> {

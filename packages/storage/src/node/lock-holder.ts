@@ -107,8 +107,8 @@ export type HolderExit =
   | { readonly kind: "left" }
   /** No socket accepted a connection. */
   | { readonly kind: "absent" }
-  /** The holder has stopped because the store is gone. */
-  | { readonly kind: "lost"; readonly message: string };
+  /** The holder has stopped because the store is gone, or too damaged to go on. */
+  | { readonly kind: "lost" | "damaged"; readonly message: string };
 
 /**
  * Resolves when every process that holds or is contending for a directory's lock has closed its
@@ -132,7 +132,7 @@ export async function awaitHolderExit(
   });
   signal.throwIfAborted();
   const first = (kind: HolderExit["kind"]) => exits.find((exit) => exit?.kind === kind);
-  return first("lost") ?? first("left") ?? { kind: "absent" };
+  return first("lost") ?? first("damaged") ?? first("left") ?? { kind: "absent" };
 }
 
 /** Like `awaitHolderExit`, but discards the result. */
@@ -175,12 +175,13 @@ function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | u
 }
 
 function exitAfter(said: string): HolderExit {
-  const text = /^lost (".*")\n/m.exec(said)?.[1];
+  const [, word, text] = /^(lost|damaged) (".*")\n/m.exec(said) ?? [];
   if (text === undefined) return { kind: "left" };
+  const kind = word === "lost" ? "lost" : "damaged";
   try {
-    return { kind: "lost", message: JSON.parse(text) as string };
+    return { kind, message: JSON.parse(text) as string };
   } catch {
-    return { kind: "lost", message: text };
+    return { kind, message: text };
   }
 }
 

@@ -67,8 +67,8 @@ export class LockSocket {
     this.#announce("held");
   }
 
-  announceLoss(message: string): void {
-    this.#announce(`lost ${JSON.stringify(message)}`);
+  announceLoss(message: string, kind: "lost" | "damaged"): void {
+    this.#announce(`${kind} ${JSON.stringify(message)}`);
   }
 
   /** See `NamedSocket.restore`. */

@@ -66,6 +66,11 @@ export interface NodeReport {
   readonly space?: StoreUsage;
   /** Set while the data of some member is known to differ from this node's. */
   readonly divergence?: DivergenceReport | undefined;
+  /**
+   * Set while a node without other members has damaged data. The text names the file and the command
+   * that repairs it. Calls that need the damaged part fail with `DATA_CORRUPTION`.
+   */
+  readonly damage?: string;
   /** The leader's view of its peers. Empty unless this node is the leader. */
   readonly peers: readonly PeerReport[];
 }

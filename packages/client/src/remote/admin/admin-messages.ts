@@ -125,6 +125,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
       },
     }),
     ...(status.space && { space: usageOf(status.space) }),
+    ...(status.damage && { damage: status.damage }),
     ...(status.divergence && { divergence: divergenceOf(status.divergence) }),
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),

@@ -1,4 +1,5 @@
 import type { KeyDescription, KeyFolder } from "@d-engine/client";
+import { shellWord } from "@d-engine/core/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
@@ -7,7 +8,6 @@ import { table, timeCell } from "../listings/table.js";
 import { readCount } from "../numbers.js";
 import { escaped, jsonBytes, textOf } from "../printable.js";
 import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
-import { shellWord } from "../shell-word.js";
 import { shownBytes } from "../space/space-output.js";
 
 interface LsOptions extends RemoteOptions {

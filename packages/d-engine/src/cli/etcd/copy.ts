@@ -3,6 +3,7 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } 
 import { withTemporaryFile } from "@d-engine/backup";
 import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
+import { shellWord } from "@d-engine/core/internal";
 import {
   type Copy,
   type EtcdClient,
@@ -23,7 +24,6 @@ import {
   type RestoredDirectory,
 } from "@d-engine/server";
 import type { CliIo } from "../cli-io.js";
-import { shellWord } from "../shell-word.js";
 
 /** Options for the data directory that an import creates. */
 export interface CopyOptions {

@@ -4,11 +4,11 @@ import {
   readQueueList,
   readQueueStatus,
 } from "@d-engine/console/internal";
+import { shellWord } from "@d-engine/core/internal";
 import type { InspectedJob, InspectedState, QueueInspector } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
-import { shellWord } from "../shell-word.js";
 import { type QueueOptions, withQueue } from "./find-queue.js";
 import { jobLines, jsonDetails } from "./job-details.js";
 import { jobTable, jsonJob, notFound, queueNotFound } from "./job-output.js";

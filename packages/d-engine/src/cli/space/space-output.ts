@@ -1,7 +1,7 @@
 import type { DirectorySpace, SpaceContents, SpaceReport, StoreUsage } from "@d-engine/client";
+import { shellWord } from "@d-engine/core/internal";
 import { escaped, jsonBytes, visibleLine } from "../printable.js";
 import type { RemoteOptions } from "../remote-options.js";
-import { shellWord } from "../shell-word.js";
 
 const PARTS = [
   ["liveBytes", "live data", "current keys and values"],

@@ -15,6 +15,7 @@ export function clusterWarnings(reports: readonly NodeReport[]): readonly string
   return [
     ...differentClusters(reports),
     ...alarms,
+    ...new Set(reports.flatMap(({ damage }) => damage ?? [])),
     ...secretWarnings(reports),
     ...silenceWarnings(leaderReport(reports)),
     ...limits,

@@ -1,8 +1,8 @@
 import { connectLazily, isEngineError, type NodeReport } from "@d-engine/client";
 import { type Health, type Problem, readHealth, storeProblems } from "@d-engine/console/internal";
+import { shellWord } from "@d-engine/core/internal";
 import { visibleLine } from "../printable.js";
 import type { RemoteOptions } from "../remote-options.js";
-import { shellWord } from "../shell-word.js";
 import { commandFor, labeled } from "../space/space-output.js";
 import { leaderReport } from "./backup-status.js";
 import type { AskedNodes } from "./space-status.js";

@@ -21,6 +21,8 @@ const intervalsPerPass = 1_440;
 export class PageScrubber {
   readonly #setup: PageScrubberSetup;
   #dueMs: number;
+  /** The number of damaged pages at the end of the last pass. */
+  #damaged = 0;
   #pass: Iterator<void> | undefined;
 
   constructor(setup: PageScrubberSetup) {
@@ -30,8 +32,10 @@ export class PageScrubber {
 
   /** @throws PageFailure */
   tick(): void {
-    const { clock } = this.#setup;
-    if (this.#pass === undefined && clock.nowMs() >= this.#dueMs) this.#begin();
+    const { clock, state } = this.#setup;
+    // Damage rarely comes alone, and writes can be kept only from damage that is known.
+    const isUrgent = state.damage.count > this.#damaged;
+    if (this.#pass === undefined && (isUrgent || clock.nowMs() >= this.#dueMs)) this.#begin();
     this.#slice(new Pacer(clock));
   }
 
@@ -39,6 +43,8 @@ export class PageScrubber {
   async verify(): Promise<void> {
     const pacer = new Pacer(this.#setup.clock);
     for (this.#begin(); this.#pass !== undefined; await pacer.turn()) this.#slice(pacer);
+    const { first } = this.#setup.state.damage;
+    if (first !== undefined) throw first;
   }
 
   #begin(): void {
@@ -51,6 +57,7 @@ export class PageScrubber {
     if (this.#pass === undefined) return;
     while (this.#pass.next().done !== true) if (pacer.spent) return;
     this.#pass = undefined;
+    this.#damaged = this.#setup.state.damage.count;
     this.#setup.counters.pageScrubs += 1;
   }
 

@@ -8,6 +8,8 @@ export interface HealthFacts {
   readonly waitsFor?: string | undefined;
   /** The members that refuse this node's connections, each with a message. */
   readonly refusals?: ReadonlyMap<number, string> | undefined;
+  /** The report of damaged pages. The node still serves the other keys. */
+  readonly damage?: string | undefined;
   readonly role: RoleKind;
   /** Whether the node is a learner that will be needed as a voter once it has caught up. */
   readonly awaitsVote: boolean;
@@ -61,7 +63,7 @@ export function judgeHealth(facts: HealthFacts): Health {
   const live = fatal.length === 0;
   const ready = live && hindering.length === 0;
   const leads = facts.role === "leader";
-  const reasons = [...fatal, ...hindering, ...harmless];
+  const reasons = [...fatal, ...hindering, ...harmless, ...(facts.damage ? [facts.damage] : [])];
   return { live, ready, primary: ready && leads, replica: ready && !leads, reasons };
 }
 

@@ -98,6 +98,8 @@ type MetricCounters = Omit<Counters, LaterCounter> & Partial<Pick<Counters, Late
 
 /** The counters together with the current gauge values. */
 export type DriverMetrics = Readonly<MetricCounters> & {
+  /** The pages and large values that are known to be damaged. */
+  readonly pagesDamaged?: number;
   /** Number of times that the apply loop yielded to the event loop. */
   readonly applySlices: number;
   /** Number of times that the read scheduler yielded to the event loop. */
