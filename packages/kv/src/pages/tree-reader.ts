@@ -54,11 +54,13 @@ export class TreeReader {
       for (let used: Page | undefined = hinted; used; used = used.parent) used.isUsed = true;
       return this.#open(hinted, hints!.index);
     }
+    const { reads } = pager;
     pager.load(page);
     while (page.level > 0) page = pager.load(page.child(page.search(wanted)));
     const at = page.search(wanted);
     if (!wanted.isExact) return undefined;
-    hints?.add(hash, page, at);
+    // A read may have evicted a branch above the leaf. Writes would then never reach this object.
+    if (pager.reads === reads) hints?.add(hash, page, at);
     return this.#open(page, at);
   }
 
