@@ -12,6 +12,7 @@ export {
 export { KvStore } from "./kv-store.js";
 export { OVERDUE_SEARCH_KEYS, type Overdue, type OverdueQuery } from "./leases/overdue-keys.js";
 export type { Address } from "./pages/address.js";
+export { DamageList } from "./pages/damage-list.js";
 export { Forest } from "./pages/forest.js";
 export { Page, POINTER_BYTES } from "./pages/page.js";
 export { PageCheck } from "./pages/page-check.js";

@@ -27,6 +27,7 @@ export type { DirectoryRef } from "./node/pinned-directory.js";
 export { lostError, PinnedDirectory } from "./node/pinned-directory.js";
 export { PinnedStore } from "./node/pinned-store.js";
 export { probeSocket } from "./node/probe-socket.js";
+export { withRecordedDamage } from "./node/recorded-damage.js";
 export { replaceFileSync } from "./node/replace-file.js";
 export { fitsSocket } from "./node/socket-path.js";
 export { thisMachine } from "./node/this-machine.js";

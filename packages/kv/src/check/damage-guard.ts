@@ -155,8 +155,8 @@ export class DamageGuard {
     checkIntact(tree, range);
     const start = tree.cursorAt(range.from);
     if (isSingleKey(range)) return;
-    // A walk reads one cell beyond its range.
-    if (name === "records") start.previous();
+    // A walk reads one cell beyond its range, and a new lease may join the leaf before.
+    if (name !== "events") start.previous();
     tree.cursorAt(range.to).settle();
   }
 }

@@ -3,6 +3,7 @@ import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
 import { applyNext, bytes, cas, del, put } from "../../test/commands.js";
 import { PagedMachine } from "../../test/paged-machine.js";
+import { FINDINGS_MAX } from "./damage-list.js";
 import { PageCheck, type PageDamage } from "./page-check.js";
 
 const name = (at: number): string => `key/${String(at).padStart(6, "0")}`;
@@ -205,8 +206,9 @@ describe("a view", () => {
 describe("damage", () => {
   const corruption = expect.objectContaining({ code: "DATA_CORRUPTION" });
 
-  it("fails a read, a command and every later read, and is reported once", () => {
+  it("fails a read, a command and every later read, if it is not tolerated", () => {
     const paged = stored(2_000, 100);
+    paged.machine.paged.damage.isTolerated = () => false;
     damage(paged, name(1_000));
     expect(() => paged.machine.get(bytes(name(1_000)))).toThrow(/file 1 is damaged at byte \d+/);
     expect(() => applyNext(paged.machine, cas(name(1_000), undefined, "x"))).toThrow(corruption);
@@ -238,8 +240,49 @@ describe("damage", () => {
     expect(scrub().length).toBeGreaterThan(8);
     paged.machine.scanPrefix(bytes("key/"));
     damage(paged, text);
+    scrub();
+    expect(paged.machine.paged.damage).toMatchObject({ count: 1, first: corruption });
+    paged.machine.paged.damage.isTolerated = () => false;
     expect(scrub).toThrow(corruption);
     expect(paged.failures).toHaveLength(1);
+  });
+
+  it("is recalled after a restart, but only while the bytes are the same", () => {
+    const paged = stored(2_000, 100);
+    damage(paged, name(1_000));
+    expect(() => paged.machine.get(bytes(name(1_000)))).toThrow(corruption);
+    const encoded = paged.machine.paged.damage.encode()!;
+    const recalled = (): number => {
+      paged.restart();
+      paged.machine.paged.damage.recall(encoded);
+      return paged.machine.paged.damage.count;
+    };
+    expect(recalled()).toBe(1);
+    damage(paged, name(1_000).replace("k", "j"));
+    expect(recalled()).toBe(0);
+  });
+
+  it("is forgotten only by a whole scrub that does not meet it", () => {
+    const paged = stored(2_000, 100);
+    const scrubbed = (): number => {
+      for (const pass = paged.machine.paged.scrub(); !pass.next().done; );
+      return paged.machine.paged.damage.count;
+    };
+    damage(paged, name(1_000));
+    expect([scrubbed(), scrubbed()]).toEqual([1, 1]);
+    damage(paged, name(1_000).replace("k", "j"));
+    expect(scrubbed()).toBe(0);
+  });
+
+  it("is listed up to a limit", () => {
+    const { pager } = stored(1, 1).machine.paged;
+    const error = new EngineError("DATA_CORRUPTION", "damaged");
+    for (let offset = 0; offset <= FINDINGS_MAX; offset++)
+      pager.report({ file: 9, offset, length: 1, crc: 0 }, error);
+    expect([pager.damage.count, pager.damage.encode()!.split(" ").length]).toEqual([
+      FINDINGS_MAX,
+      64,
+    ]);
   });
 
   it("is traced to the keys of its page", () => {

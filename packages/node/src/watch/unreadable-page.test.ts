@@ -1,4 +1,4 @@
-import { PageFailure } from "@d-engine/core/internal";
+import { DamagedPage, PageFailure } from "@d-engine/core/internal";
 import { describe, expect, it, vi } from "vitest";
 import { endOf, oneKey, prefixed, startHub } from "./testing/watched.js";
 
@@ -29,5 +29,25 @@ describe("A page that cannot be read", () => {
     Object.defineProperty(last?.record, "memory", { get: failPage });
     await clock.turn();
     expect(watches.map(endOf)).toMatchObject([resumable, resumable]);
+  });
+});
+
+describe("Damage that the node tolerates", () => {
+  const damaged = (): never => {
+    throw new DamagedPage("DATA_CORRUPTION", "a page is damaged");
+  };
+
+  it.each(["history", "large revision"])("ends only the watch whose %s needs it", async (part) => {
+    const { clock, log, hub } = startHub({ watchSliceEvents: 1 });
+    log.put("k");
+    const other = hub.watch(oneKey("other"));
+    const watch = hub.watch(prefixed("k", part === "history" ? { startRevision: 1 } : {}));
+    vi.spyOn(log, "events").mockImplementation(damaged);
+    const [, last] = log.change(["k1", "1"], ["k2", "2"]);
+    Object.defineProperty(last?.record, "memory", { get: damaged });
+    await clock.turn();
+    expect(endOf(watch)).toMatchObject({ code: "DATA_CORRUPTION" });
+    log.put("other");
+    expect(other.take()).toMatchObject({ kind: "events" });
   });
 });

@@ -76,7 +76,7 @@ export class CacheFeed {
       if (this.#isBehind && !this.#findChanges()) update = this.#clear();
       for (const key of this.#due) this.#refresh(key, update);
     } catch (error) {
-      // A failed read is already stopping the node, but the batch's responses must still be sent.
+      // The state has reported the failed read, and the batch's responses must still be sent.
       if (!isEngineError(error)) throw error;
       update = this.#clear();
     }

@@ -159,7 +159,14 @@ export class StartFile implements StartRecords {
   }
 }
 
-async function readNewest(context: StartFileContext): Promise<Content | undefined> {
+type ReadContext = Omit<StartFileContext, "randomBytes">;
+
+/** Reads the marks without counting a start. */
+export async function readMarks(context: ReadContext): Promise<DirectoryMarks | undefined> {
+  return (await readNewest(context))?.marks;
+}
+
+async function readNewest(context: ReadContext): Promise<Content | undefined> {
   const shared = await read(context, STARTS_NAME);
   if (!context.beganAlone || Object.keys(shared?.members ?? {}).length > 0) return shared;
   const lone = await read(context, LONE_STARTS_NAME);
@@ -170,7 +177,7 @@ async function readNewest(context: StartFileContext): Promise<Content | undefine
  * Reads the file. If it is damaged, the count restarts, so the other members treat the directory as
  * rolled back.
  */
-async function read(context: StartFileContext, name: string): Promise<Content | undefined> {
+async function read(context: ReadContext, name: string): Promise<Content | undefined> {
   const { directory, fileSystem, crc32, instanceId, onNotice } = context;
   const path = `${directory}/${name}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));

@@ -81,7 +81,7 @@ const flippedBit: Breakage = async (bed) => {
   return () => replace("walue 7 ", "value 7 ");
 };
 
-/** A page that cannot be read must stop the node, and never look like a missing key. */
+/** A page that cannot be read never looks like a missing key. Only a disk error stops the node. */
 async function readFails(breakage: Breakage, code: string): Promise<string> {
   const [keys, bytes] = [1_000, 4_000];
   await using bed = await DiskBed.start({ nodes: 1, args: smallCacheArgs });
@@ -92,18 +92,28 @@ async function readFails(breakage: Breakage, code: string): Promise<string> {
   const process = bed.cluster.process(1)!;
   const undo = await breakage(bed);
   const failure = await readAll(client, keys, bytes).catch((error: unknown) => error);
-  const { status } = await process.exitWithin(10_000);
-  await undo();
   demand(isEngineError(failure), () => `the reads ended with ${failure}`);
-  const last = process.output.split("\n").at(-1) ?? "";
-  demand(status !== null && status !== 0 && last.includes(code) && last.includes(".pages"), () => {
-    return `the node exited with ${status}, and its last line does not give the reason: ${last}`;
-  });
+  if (code === "DATA_CORRUPTION") {
+    demand(isEngineError(failure, code), () => `the reads ended with ${failure}`);
+    await client.put("other", "still served");
+    demand((await bed.metric(1, "d_engine_pages_damaged")) > 0, () => "no damage is reported");
+    await bed.cluster.closeGracefully(1);
+  } else {
+    const { status } = await process.exitWithin(10_000);
+    const last = process.output.split("\n").at(-1) ?? "";
+    demand(
+      status !== null && status !== 0 && last.includes(code) && last.includes(".pages"),
+      () => {
+        return `the node exited with ${status}, and its last line does not give the reason: ${last}`;
+      },
+    );
+  }
+  await undo();
   await bed.startNode(1);
   await readAll(client, keys, bytes);
   const reads = await bed.metric(1, "d_engine_page_reads_total");
   demand(reads > keys / 2, () => `only ${reads} reads went to the disk`);
-  return `exited with code ${status} and ${code}; served all keys once the disk was sound`;
+  return `reported ${code}; served all keys once the disk was sound`;
 }
 
 const scenario = (

@@ -1,5 +1,6 @@
 import { type ProbeResult, probeEndpoints } from "@d-engine/client";
 import type { ClusterView } from "@d-engine/client/internal";
+import { recordedDamage } from "@d-engine/server/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { readCredentials } from "../credential-options.js";
@@ -88,7 +89,8 @@ async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
     const timeoutMs = hasBackups ? options.timeout : Math.min(options.timeout, 1_000);
     reports.push(...(await nodeReports([leader.address], { ...connection, timeoutMs })));
   }
-  const warnings = clusterWarnings(reports);
+  const damage = reports.length === 0 && options.dataDir && (await recordedDamage(options.dataDir));
+  const warnings = damage ? [damage] : clusterWarnings(reports);
   const asked = { answered, reports, connection, credentials: credentialsOnce(options) };
   const [space, problems] = await Promise.all([
     spaceStatus(options, asked),

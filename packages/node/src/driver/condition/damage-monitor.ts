@@ -34,13 +34,7 @@ export class DamageMonitor {
   }
 
   get report(): string | undefined {
-    const first = this.#known?.first;
-    if (first === undefined) return undefined;
-    const more = this.count > 1 ? ` (and ${this.count - 1} more pages)` : "";
-    return this.#describe(
-      first,
-      `${more}. Calls that need the damaged part fail, and so do full backups`,
-    );
+    return this.#known && damageReport(this.#known, this.#setup.damageReporter?.repairCommand);
   }
 
   /** Records new findings. Call it with each tick, and before the storage closes. */
@@ -56,16 +50,8 @@ export class DamageMonitor {
   /** Call it with any error that stops the node. */
   stopping(error: Error): void {
     if (!isEngineError(error, "DATA_CORRUPTION")) return;
-    this.#setup.damageReporter?.stopping(this.#describe(error, ". The engine has stopped"));
-  }
-
-  #describe({ message }: Error, effect: string): string {
-    const command = this.#setup.damageReporter?.repairCommand ?? "d-engine repair";
-    const finding = message.replace(/[;:] run 'd-engine repair'.*/, "");
-    return (
-      `the stored data needs a repair: ${finding}${effect}. Stop all processes that use the ` +
-      `directory, and run \`${command}\` to see what is lost and how to recover`
-    );
+    const { damageReporter: reporter } = this.#setup;
+    reporter?.stopping(describe(error, ". The engine has stopped", reporter.repairCommand));
   }
 
   #changed(): void {
@@ -79,4 +65,22 @@ export class DamageMonitor {
     logger?.error(report);
     damageReporter?.found(report);
   }
+}
+
+/** Names the first finding and the remedy. Returns `undefined` if there is no damage. @internal */
+export function damageReport(
+  { first, count }: KnownDamage,
+  command = "d-engine repair",
+): string | undefined {
+  const more = count > 1 ? ` (${count} pages are damaged)` : "";
+  const effect = `${more}. Calls that need the damaged part fail, and so do full backups`;
+  return first && describe(first, effect, command);
+}
+
+function describe({ message }: Error, effect: string, command: string): string {
+  const finding = message.replace(/[;:] run 'd-engine repair'.*/, "");
+  return (
+    `the stored data needs a repair: ${finding}${effect}. Stop all processes that use the ` +
+    `directory, and run \`${command}\` to see what is lost and how to recover`
+  );
 }

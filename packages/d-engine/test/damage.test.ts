@@ -1,0 +1,120 @@
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { EngineError } from "@d-engine/core";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { checkHealth } from "../src/check-health.js";
+import { runCli } from "../src/cli/run-cli.js";
+import { type Engine, SharedEngine } from "../src/index.js";
+import { nodeElectionDeps } from "../src/shared/election-deps.js";
+import { HostElection } from "../src/shared/host-election.js";
+import { capture } from "./captured-io.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
+
+const corruption = { code: "DATA_CORRUPTION", outcome: "rejected" };
+const damageOf = async (engine: Engine) => (await engine.admin.status()).damage;
+
+async function run(...args: string[]): Promise<string> {
+  const { io, result } = capture();
+  await runCli(args, io);
+  return Object.values(result()).join("");
+}
+
+/** Returns a store in which the page of `users/150` is damaged, and the warnings from now on. */
+async function damagedStore() {
+  const dataDir = temporaryDirectory();
+  const engine = await engineIn(dataDir);
+  const put = (at: number) => engine.client().put(`users/${at}`, `user ${at};`.padEnd(500));
+  await Promise.all(Array.from({ length: 100 }, (_, at) => put(100 + at)));
+  await engine.admin.compact();
+  await engine.close();
+  for (const name of readdirSync(join(dataDir, "pages"))) {
+    const path = join(dataDir, "pages", name);
+    writeFileSync(path, readFileSync(path, "latin1").replace("user 150;", "user 151;"), "latin1");
+  }
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  return { dataDir, warnings: () => warn.mock.calls.map(([text]) => String(text)) };
+}
+
+describe("A lone node with a damaged page", () => {
+  it("serves the other keys, and reports the damage until the printed command has repaired it", async () => {
+    const { dataDir, warnings } = await damagedStore();
+    const host = await engineIn(dataDir);
+    await using guest = await SharedEngine.start(dataDir);
+    for (const client of [host.client(), guest.client()]) {
+      await expect(client.get("users/150")).rejects.toMatchObject(corruption);
+      await expect(client.put("users/150", "x")).rejects.toMatchObject(corruption);
+      await expect(client.deleteRange({ prefix: "users/" })).rejects.toMatchObject(corruption);
+      await client.put("users/100", "new");
+      expect(await client.getString("users/199")).toContain("user 199;");
+    }
+    const report = (await damageOf(guest))!;
+    expect(warnings()).toEqual([`d-engine: ${report}`]);
+    expect((await checkHealth(guest)).problems).toMatchObject([
+      { severity: "error", area: "store" },
+    ]);
+    expect(await run("status", "--data-dir", dataDir)).toContain(report);
+    await host.close();
+    await guest.client().put("after", "takeover");
+    expect([await damageOf(guest), warnings().length]).toEqual([report, 2]);
+    await guest.close();
+    expect(await run("status", "--data-dir", dataDir)).toContain(report);
+    const command = /`npx d-engine (repair) (--data-dir) '?(.*?)'?`/.exec(report)!.slice(1);
+    expect(await run(...command)).toContain("--apply");
+    await run(...command, "--apply", "--accept-data-loss");
+    expect(await run("status", "--data-dir", dataDir)).not.toContain("needs a repair");
+    const repaired = await engineIn(dataDir);
+    expect([await damageOf(repaired), await repaired.client().getString("after")]).toEqual([
+      undefined,
+      "takeover",
+    ]);
+  });
+
+  it("keeps running in a thread after a snapshot has found it, and warns the application", async () => {
+    const { dataDir, warnings } = await damagedStore();
+    await using engine = await SharedEngine.start(dataDir, { inThread: true });
+    await engine.client().put("a", "1");
+    const { term } = await engine.admin.status();
+    await expect(engine.admin.saveSnapshot()).rejects.toMatchObject(corruption);
+    await engine.client().put("a", "2");
+    expect(await engine.admin.status()).toMatchObject({ term, damage: expect.any(String) });
+    await engine.close();
+    expect(warnings()).toEqual([expect.stringContaining(".pages is damaged")]);
+  });
+
+  it("stops every process for good if a write finds it first", async () => {
+    const { dataDir, warnings } = await damagedStore();
+    const startEngine = vi.fn(nodeElectionDeps.startEngine);
+    const host = await HostElection.open({ dataDir }, { ...nodeElectionDeps, startEngine });
+    await using guest = await SharedEngine.start(dataDir, { mayHost: false });
+    await guest.client().put("a", "1");
+    await expect(host.client().put("users/150", "x", { timeoutMs: 500 })).rejects.toMatchObject({
+      outcome: "unknown",
+    });
+    expect(await Promise.all([host.closed, guest.closed])).toMatchObject([corruption, corruption]);
+    await host.close();
+    expect(startEngine).toHaveBeenCalledOnce();
+    expect(warnings().at(-1)).toContain("The engine has stopped");
+  });
+
+  it("is not reopened forever if the disk keeps failing to read it", async () => {
+    const failure = new EngineError("STORAGE_IO_ERROR", "reading pages/0000000001.pages: EIO");
+    const startEngine = vi.fn<typeof nodeElectionDeps.startEngine>(async (...given) => {
+      const engine = await nodeElectionDeps.startEngine(...given);
+      return Object.defineProperty(engine, "closed", {
+        get: () => engine.close().then(() => failure),
+      });
+    });
+    const { clock: real } = nodeElectionDeps;
+    const clock: typeof real = Object.create(real, {
+      setTimer: { value: (ms: number, fire: () => void) => real.setTimer(ms / 100, fire) },
+    });
+    const host = await HostElection.open(
+      { dataDir: temporaryDirectory() },
+      { ...nodeElectionDeps, clock, startEngine },
+    );
+    expect(await host.closed).toBe(failure);
+    await host.close();
+    expect(startEngine).toHaveBeenCalledTimes(3);
+  });
+});

@@ -1,0 +1,32 @@
+import { crc32 } from "node:zlib";
+import type { PageSource } from "@d-engine/core/internal";
+import { PAGES_NAME } from "../directory/data-directory.js";
+import { readIdentity } from "../directory/identity-file.js";
+import { readMarks } from "../directory/start-file.js";
+import { PageReader } from "../pages/page-reader.js";
+import { nodeFileSystem as fileSystem } from "./node-file-system.js";
+
+/** Calls `use` if a node has recorded damage in `directory`. Neither locks nor changes it. */
+export async function withRecordedDamage<T>(
+  directory: string,
+  use: (encoded: string, pages: PageSource) => T,
+): Promise<T | undefined> {
+  const identity = await readIdentity(fileSystem, directory, crc32);
+  const context = { directory, fileSystem, crc32, beganAlone: true, onNotice: () => undefined };
+  const marks = identity && (await readMarks({ ...context, instanceId: identity.instanceId }));
+  if (marks?.damage === undefined) return undefined;
+  const reader = new PageReader({
+    ...context,
+    directory: `${directory}/${PAGES_NAME}`,
+    syncBytes: 0,
+  });
+  const read: PageSource["read"] = (file, offset, target) => {
+    reader.read(file, offset, target);
+    return true;
+  };
+  try {
+    return use(marks.damage, { crc32, read, pathOf: (file) => reader.pathOf(file) });
+  } finally {
+    reader.close();
+  }
+}
