@@ -20,9 +20,9 @@ async function run(...args: string[]): Promise<string> {
 }
 
 /** Returns a store in which the page of `users/150` is damaged, and the warnings from now on. */
-async function damagedStore() {
+async function damagedStore(settings = {}) {
   const dataDir = temporaryDirectory();
-  const engine = await engineIn(dataDir);
+  const engine = await engineIn(dataDir, settings);
   const put = (at: number) => engine.client().put(`users/${at}`, `user ${at};`.padEnd(500));
   await Promise.all(Array.from({ length: 100 }, (_, at) => put(100 + at)));
   await engine.admin.compact();
@@ -68,6 +68,17 @@ describe("A lone node with a damaged page", () => {
       undefined,
       "takeover",
     ]);
+  });
+
+  it("keeps a log from which a repair can rebuild the page", async () => {
+    const { dataDir } = await damagedStore({ logTailBytes: 2 ** 26 });
+    const engine = await engineIn(dataDir, { logTailBytes: 2 ** 22 });
+    await expect(engine.client().get("users/150")).rejects.toMatchObject(corruption);
+    for (let at = 0; at < 12; at++) await engine.client().put("big", new Uint8Array(2 ** 20));
+    await expect(engine.admin.compact()).rejects.toMatchObject(corruption);
+    await engine.close();
+    await run("repair", "--data-dir", dataDir, "--apply");
+    expect(await (await engineIn(dataDir)).client().getString("users/150")).toContain("user 150;");
   });
 
   it("keeps running in a thread after a snapshot has found it, and warns the application", async () => {

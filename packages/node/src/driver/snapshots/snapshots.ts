@@ -263,9 +263,17 @@ export class Snapshots {
   #hold(): LogIndex | undefined {
     const { sender, maker } = this.#parts!;
     const paged = this.#isAlone ? undefined : this.#paged;
-    const holds = [sender.hold, paged && maker.index, paged?.snapshotInUse];
+    const holds = [sender.hold, paged && maker.index, paged?.snapshotInUse, this.#repairHold];
     const oldest = Math.min(...holds.map((index) => index ?? Number.POSITIVE_INFINITY));
     return Number.isFinite(oldest) ? (oldest as LogIndex) : undefined;
+  }
+
+  /** A log that reaches back to a snapshot or to its start lets a repair rebuild damaged pages. */
+  get #repairHold(): number | undefined {
+    const { stateMachine, node } = this.#setup;
+    if (!stateMachine.paged?.damage.count || stateMachine.paged.disk?.isFull) return undefined;
+    const index = (this.newest?.lastIncluded.index ?? 0) as LogIndex;
+    return node.termAt(index) === undefined ? undefined : index;
   }
 
   #made(): void {
