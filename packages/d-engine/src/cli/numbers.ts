@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { DURATION_EXAMPLES, durationMsOf } from "../config/duration.js";
+import { readTime } from "./typed-time.js";
 
 /** Parses a positive integer argument. */
 export function readCount(text: string): number {
@@ -42,14 +43,10 @@ export function readTimeoutMs(text: string): number {
   );
 }
 
-/** Parses an ISO 8601 time. The offset is required, so that it means the same on every machine. */
+/** Parses a time. The zone is required, so that it means the same on every machine. */
 export function readDate(text: string): Date {
-  const [, day] =
-    /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
-  const date = new Date(text);
-  const isValid = day !== undefined && !Number.isNaN(date.getTime());
-  // `Date` accepts February 30 and turns it into a day in March.
-  if (isValid && new Date(day).toISOString().startsWith(day)) return date;
+  const time = readTime(text);
+  if (time?.isLocal === false) return new Date(time.atMs);
   throw new InvalidArgumentError(
     "It must be a date and time with an offset, such as 2030-01-31T18:00:00Z or 2030-01-31T19:00+01:00.",
   );

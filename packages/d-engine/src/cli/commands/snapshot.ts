@@ -129,7 +129,9 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
       directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),
     );
   addStoredOptions(addMemberOptions(restore))
-    .option("--until <time|revision>", "leave out the writes after this point", parseLimit)
+    .option("--until <time|revision>", "leave out the writes after this point", (text) =>
+      parseLimit(text, (message) => io.err(`d-engine: ${message}`)),
+    )
     .option("--skip-damaged", "restore as much as is whole if a backup or piece is damaged", false)
     .action((file: string, options: RestoreCommandOptions, command: Command) =>
       finish("reads", options, async () => {
