@@ -51,7 +51,7 @@ export {
   raiseCommand,
   restoredRevision,
 } from "./restore/restored-revision.js";
-export { type BackupLocation, parseLocation } from "./targets/backup-location.js";
+export { type BackupLocation, bucketMistake, parseLocation } from "./targets/backup-location.js";
 export {
   BACKUP_DEFAULTS,
   BACKUP_RULES,
@@ -62,6 +62,7 @@ export {
 } from "./targets/backup-settings.js";
 export { backupSource } from "./targets/backup-source.js";
 export type { BackupTarget } from "./targets/backup-target.js";
+export { checkBucketName } from "./targets/check-bucket-name.js";
 export { temporaryDirectoryName, withTemporaryFile, writeNewFile } from "./targets/new-file.js";
 export { type TargetOpener, targetOpener } from "./targets/open-target.js";
 export {

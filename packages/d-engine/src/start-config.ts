@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { EngineError } from "@d-engine/client";
 import { nearest, shownArgument } from "@d-engine/client/internal";
+import { checkTypedPath } from "@d-engine/platform/internal";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */
 export type StartArgument<Config> =
@@ -38,9 +39,15 @@ export function startConfigOf<Config extends { readonly dataDir: string }>(
  * Converts a `file:` URL to a path. A string counts as a URL only if it starts with `file://` and
  * is not the path of an existing directory, which earlier versions would have created.
  *
- * @throws EngineError `INVALID_REQUEST` for any other kind of URL
+ * @throws EngineError `INVALID_REQUEST` for any other kind of URL, and for a mistyped path
  */
 export function directoryPath(directory: string | URL): string {
+  const path = pathOf(directory);
+  checkTypedPath(path, "dataDir");
+  return path;
+}
+
+function pathOf(directory: string | URL): string {
   const isPath =
     typeof directory === "string" && (!directory.startsWith("file://") || existsSync(directory));
   if (isPath) return directory;

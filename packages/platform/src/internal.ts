@@ -12,6 +12,15 @@ export { descriptors, files, type SmallFile } from "./threads/files.js";
 export { TASK_INTERVAL_MS } from "./threads/thread-program.js";
 export { CERTIFICATE_FILE, KEY_FILE, pemText } from "./user-files/pem-formats.js";
 export {
+  checkTypedPath,
+  type Mistake,
+  nameMistake,
+  pathMistake,
+  refuseGarbledPath,
+  valueMistake,
+  warnOfMistake,
+} from "./user-files/typed-path.js";
+export {
   type FileFormat,
   parseUserFile,
   readUserFile,

@@ -1,5 +1,6 @@
+import { existsSync } from "node:fs";
 import type { BackupScheduler } from "@d-engine/backup";
-import { raiseCommand } from "@d-engine/backup";
+import { checkBucketName, raiseCommand, targetOpener } from "@d-engine/backup";
 import {
   EngineError,
   type Logger,
@@ -11,7 +12,13 @@ import { KvStateMachine } from "@d-engine/kv";
 import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
 import { FullDiskHandover } from "@d-engine/node/internal";
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
-import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
+import {
+  IDENTITY_NAME,
+  LOCK_NAME,
+  LogCounters,
+  naming,
+  OwnedDirectory,
+} from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
 import { BackupTap } from "./backups/backup-tap.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
@@ -91,6 +98,10 @@ export async function startKvNode(
     const isTemporary = hooks.claim?.onYield !== undefined;
     const effective = isTemporary ? await keepingStoredFiles(settings, directory) : settings;
     const { backups } = settings;
+    if (backups !== undefined && !hooks.claim?.needsStore) {
+      const open = targetOpener(backups, { logger: silentLogger, clock: nodeClock });
+      await checkBucketName(backups.backupTo, open, () => existsSync(`${path}/${IDENTITY_NAME}`));
+    }
     if (backups?.restoreIfEmpty && !hooks.claim?.needsStore) {
       const { signal, logger } = hooks;
       await restoreIfEmpty(directory, settings, backups, { signal, logger: backupLogger(logger) });

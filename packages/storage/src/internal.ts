@@ -1,4 +1,6 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
+
+export { refuseGarbledPath } from "@d-engine/platform/internal";
 export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
 export { originOf } from "./directory/file-origin.js";
 export { DIRECTORY_FORMAT, IDENTITY_NAME, readIdentity } from "./directory/identity-file.js";
@@ -13,7 +15,6 @@ export { atExit, bestEffort } from "./node/at-exit.js";
 export { lockDirectory } from "./node/directory-lock.js";
 export { DIRECTORY_CHECK_MS } from "./node/directory-monitor.js";
 export { FileLink } from "./node/file-link.js";
-export { refuseGarbledPath } from "./node/garbled-path.js";
 export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
 export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";

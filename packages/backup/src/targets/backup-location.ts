@@ -1,6 +1,13 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { EngineError } from "@d-engine/core";
+import {
+  checkTypedPath,
+  type Mistake,
+  nameMistake,
+  valueMistake,
+} from "@d-engine/platform/internal";
 
 /** Where backups are kept. */
 export type BackupLocation =
@@ -27,14 +34,12 @@ export function parseLocation(text: string, name: string): BackupLocation {
     case "s3":
       return parseBucket(rest, name);
     case "file":
-      try {
-        return { kind: "directory", path: resolve(fileURLToPath(text)) };
-      } catch {
-        return refuse(`${name} is not a file: URL of this machine`, locationForms);
-      }
+      return parseDirectory(pathOfUrl(text, name), name);
     case undefined:
       if (/^s3:/i.test(text)) refuse(`${name} lacks the two slashes after s3:`, locationForms);
-      return { kind: "directory", path: resolve(text) };
+      if (/^s3;?\/\//i.test(text) && !existsSync(text))
+        refuse(`${name} lacks the colon after s3`, locationForms);
+      return parseDirectory(text, name);
     default:
       return refuse(
         `${name} has the unsupported scheme ${scheme}`,
@@ -45,9 +50,29 @@ export function parseLocation(text: string, name: string): BackupLocation {
 
 const locationForms = "use a directory or s3://bucket/prefix";
 
+function pathOfUrl(text: string, name: string): string {
+  try {
+    return fileURLToPath(text);
+  } catch {
+    return refuse(`${name} is not a file: URL of this machine`, locationForms);
+  }
+}
+
+function parseDirectory(path: string, name: string): BackupLocation {
+  checkTypedPath(path, name);
+  return { kind: "directory", path: resolve(path) };
+}
+
+/** Finds a mistyped bucket or prefix. Only its listing can tell whether it is in use all the same. */
+export function bucketMistake(location: BackupLocation): Mistake | undefined {
+  if (location.kind !== "s3") return undefined;
+  return [location.bucket, ...location.prefix.split("/")].map(nameMistake).find(Boolean);
+}
+
 function parseBucket(text: string, name: string): BackupLocation {
   const [bucket = "", ...folders] = text.replace(/\/$/, "").split("/");
   if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) {
+    refuseMistake(name, nameMistake(bucket));
     refuse(
       `${name} does not start with a valid bucket name`,
       "use s3://bucket/prefix, and put credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
@@ -73,6 +98,7 @@ export function parseEndpoint(text: string, name: string, bucket: string): URL {
   const hosted = text.replace("://{bucket}.", `://${bucket}.`);
   const url = URL.canParse(hosted) ? new URL(hosted) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || /[?#@{}]/.test(hosted)) {
+    refuseMistake(name, valueMistake(text));
     refuse(
       `${name} must be an http or https URL without credentials or a query`,
       "use the form https://s3.example.com or https://{bucket}.s3.example.com",
@@ -80,6 +106,10 @@ export function parseEndpoint(text: string, name: string, bucket: string): URL {
   }
   if (hosted === text) url.pathname = `${url.pathname.replace(/\/+$/, "")}/${bucket}`;
   return url;
+}
+
+function refuseMistake(name: string, mistake: Mistake | undefined): void {
+  if (mistake !== undefined) refuse(`${name} ${mistake.problem}`, mistake.fix);
 }
 
 function refuse(problem: string, fix: string): never {

@@ -3,6 +3,7 @@ import { constants, type FileHandle, open, readdir, stat } from "node:fs/promise
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { EngineError, type EngineErrorCode } from "@d-engine/core";
+import { pathMistake } from "@d-engine/platform/internal";
 import { localSystem, nodeFileSystem } from "@d-engine/storage";
 
 const { files } = localSystem;
@@ -19,6 +20,11 @@ export async function writeNewFile<Checked>(
   pieces: AsyncIterable<Uint8Array>,
   check: (path: string) => Promise<Checked>,
 ): Promise<Checked> {
+  const mistake = pathMistake(file);
+  if (mistake !== undefined) {
+    const message = `cannot write ${JSON.stringify(file)}: its path ${mistake.problem}; ${mistake.fix}`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
   await refuseExisting(file);
   await removeAbandoned(file);
   const temporary = partName(file, process.pid);

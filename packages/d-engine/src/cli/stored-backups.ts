@@ -4,6 +4,7 @@ import {
   BackupKey,
   type BackupSource,
   backupSource,
+  bucketMistake,
   type LatestOptions,
   laterWrites,
   parseLocation,
@@ -12,6 +13,7 @@ import {
   targetOpener,
 } from "@d-engine/backup";
 import { EngineError, isEngineError } from "@d-engine/core";
+import { pathMistake } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/server";
 import { resolveCommandConfig } from "../config/load-config.js";
 import { mergedValues } from "../config/resolve-config.js";
@@ -105,6 +107,8 @@ export function settingsOf(given: string | undefined, { config }: StoredBackupOp
   const location = parseLocation(given ?? backupTo, "the location");
   const { signal } = new AbortController();
   const warn = (message: string) => io.err(`d-engine: ${message}`);
+  const mistake = bucketMistake(location);
+  if (mistake !== undefined) warn(`the location ${mistake.problem}, and is taken literally`);
   const opener = targetOpener(values, {
     logger: { warn },
     variables: environment,
@@ -117,7 +121,7 @@ export function settingsOf(given: string | undefined, { config }: StoredBackupOp
 /** Also true for a path that cannot be read, so that the command reports that. */
 async function isPlainFile(path: string): Promise<boolean> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined) return !/^(s3:|[a-z][a-z\d+.-]+:\/\/)/i.test(path);
+  if (found === undefined) return !/^(s3:|[a-z][a-z\d+.-]+:\/\/)/i.test(path) && !pathMistake(path);
   if (!found.isFile()) return !found.isDirectory();
   const file = await openFile(path).catch(() => undefined);
   if (file === undefined) return true;

@@ -1,7 +1,6 @@
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
 import { nearest } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
+import { valueMistake } from "@d-engine/platform/internal";
 import { parseEndpoints, parseHostPort } from "@d-engine/rpc";
 import {
   demandOf,
@@ -21,7 +20,7 @@ export type Reading =
   | { readonly value: unknown }
   | { readonly problem: string; readonly fix: string };
 
-const textKinds: ReadonlySet<string> = new Set(["path", "text", "zone"]);
+const textKinds: ReadonlySet<string> = new Set(["text", "zone"]);
 
 /**
  * Parses and validates a raw value. `text` is true for sources that have only strings (environment
@@ -34,9 +33,8 @@ export function readValue(
   words?: Readonly<Record<string, string>>,
 ): Reading {
   if (words !== undefined) return readWord(raw, words);
-  const odd = text && textKinds.has(rule.kind) ? oddText(raw) : undefined;
-  if (odd !== undefined && !(rule.kind === "path" && allowExistingData(raw as string, odd)))
-    return odd;
+  const odd = text && textKinds.has(rule.kind) ? valueMistake(String(raw)) : undefined;
+  if (odd !== undefined) return odd;
   switch (rule.kind) {
     case "path":
       return readPath(raw);
@@ -89,29 +87,6 @@ export function configDemandOf(rule: ConfigRule): string {
     default:
       return demandOf(rule);
   }
-}
-
-/** Detects quotes and comments that a shell would strip but env files leave in the value. */
-function oddText(raw: unknown): (Reading & { readonly problem: string }) | undefined {
-  if (typeof raw !== "string") return undefined;
-  if (/^(["']).*\1$/s.test(raw)) {
-    const problem = "begins and ends with a quote, which env files treat as part of the value";
-    return { problem, fix: "remove the quotes" };
-  }
-  if (!/\s#(?:\s|$)/.test(raw)) return undefined;
-  const problem = "has a trailing comment, which env files treat as part of the value";
-  return { problem, fix: "move the comment to its own line" };
-}
-
-/** Accepts a malformed path with a warning if a node has already stored data there. */
-function allowExistingData(path: string, { problem }: { readonly problem: string }): boolean {
-  if (!existsSync(join(path, "identity.json"))) return false;
-  process.emitWarning(
-    `the data directory ${resolve(path)} ${problem}. Using it anyway because it contains ` +
-      "data. To move it, stop the node, rename the directory and correct the setting",
-    { code: "D_ENGINE_DATA_DIR" },
-  );
-  return true;
 }
 
 function readWord(raw: unknown, words: Readonly<Record<string, string>>): Reading {
@@ -187,6 +162,10 @@ function readPath(raw: unknown): Reading {
     return { value: directoryPath(raw) };
   } catch (error) {
     if (!isEngineError(error, "INVALID_REQUEST")) throw error;
+    if (error.cause === undefined) {
+      const [problem = "", fix = ""] = error.message.replace("dataDir ", "").split("; ");
+      return { problem, fix };
+    }
     const problem = "must be a path or a file: URL of this machine";
     return { problem, fix: "for example file:///var/lib/app" };
   }

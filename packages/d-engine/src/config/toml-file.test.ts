@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathMistake } from "@d-engine/platform/internal";
 import fc from "fast-check";
 import { parse } from "smol-toml";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -113,7 +114,9 @@ function valueFor({ rule }: ConfigSetting): fc.Arbitrary<unknown> {
     case "text":
       return fc.string({ unit: "grapheme" });
     case "path":
-      return fc.string({ unit: "grapheme", minLength: 1 }).filter((path) => !path.includes("\0"));
+      return fc
+        .string({ unit: "grapheme", minLength: 1 })
+        .filter((path) => !path.includes("\0") && !pathMistake(path));
     case "address":
       return address;
     case "addresses":

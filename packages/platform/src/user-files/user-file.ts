@@ -1,6 +1,7 @@
 import { closeSync, createReadStream, openSync, readSync, statSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { EngineError, errnoOf } from "@d-engine/core";
+import { pathMistake } from "./typed-path.js";
 import { NotTextError } from "./user-text.js";
 
 /** A kind of file that users give us, such as a configuration or a key. */
@@ -49,7 +50,7 @@ export async function readUserFile<T>(
       ? await buffer(createReadStream(path, { end: format.bytesMax, signal }))
       : readAtMost(path, format.bytesMax + 1);
   } catch (cause) {
-    return refuseUnreadable(refuser(name, format), cause);
+    return refuseUnreadable(refuser(name, format), path, cause);
   }
   return parseUserFile(bytes, format, name);
 }
@@ -61,7 +62,7 @@ export function readUserFileSync<T>(path: string, format: FileFormat<T>, name = 
   try {
     if (!(format.refusesPipes && isSpecial(path))) bytes = readAtMost(path, format.bytesMax + 1);
   } catch (cause) {
-    return refuseUnreadable(refuse, cause);
+    return refuseUnreadable(refuse, path, cause);
   }
   return bytes ? parseUserFile(bytes, format, name) : refuse("is not a regular file");
 }
@@ -84,12 +85,15 @@ function refuser(name: string, { what }: FileFormat<unknown>): Refuse {
   };
 }
 
-function refuseUnreadable(refuse: Refuse, cause: unknown): never {
+function refuseUnreadable(refuse: Refuse, path: string, cause: unknown): never {
   const errno = errnoOf(cause) ?? "unknown error";
   if (errno === "EISDIR") return refuse("is a directory", undefined, cause);
   if (errno === "EACCES" || errno === "EPERM") {
     return refuse("cannot be read (permission denied)", "let this user read it", cause);
   }
+  const mistake = errno === "ENOENT" ? pathMistake(String(path)) : undefined;
+  if (mistake)
+    refuse(`cannot be read (no such file): its path ${mistake.problem}`, mistake.fix, cause);
   const reason = errno === "ENOENT" ? "no such file" : errno;
   return refuse(`cannot be read (${reason})`, undefined, cause);
 }

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { thisPlatform } from "@d-engine/platform";
-import { descriptors, files, type Priority } from "@d-engine/platform/internal";
+import { descriptors, files, type Priority, refuseGarbledPath } from "@d-engine/platform/internal";
 import type {
   BlockingFile,
   FileHandle,
@@ -11,7 +11,6 @@ import type {
 } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { lockDirectory } from "./directory-lock.js";
-import { refuseGarbledPath } from "./garbled-path.js";
 
 /** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {
