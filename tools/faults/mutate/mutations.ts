@@ -5,6 +5,7 @@ import { checkpointMutations } from "./checkpoint-mutations.js";
 import { configMutations } from "./config-mutations.js";
 import { coordinationMutations } from "./coordination-mutations.js";
 import { coreMutations } from "./core-mutations.js";
+import { damageMutations } from "./damage-mutations.js";
 import { divergenceMutations } from "./divergence-mutations.js";
 import { etcdLimitMutations } from "./etcd-limit-mutations.js";
 import { exchangeMutations } from "./exchange-mutations.js";
@@ -57,6 +58,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...processMutations,
   ...rescueMutations,
   ...pageMutations,
+  ...damageMutations,
   ...pageRepairMutations,
   ...pageStoreMutations,
   ...backupMutations,
