@@ -133,7 +133,7 @@ function backedUpNode(
     isAlone: () => driver.isOnlyMember,
     opening: () => tap.opening,
     hasWrites: (after, upTo) => hasWrites(store, after, upTo),
-    isDamaged: () => false,
+    isDamaged: () => driver.damage !== undefined,
     async catchUp(signal) {
       const level = driver.options.allowClientOverride ? "linearizable" : undefined;
       await node.read([], { ...(level && { consistency: level }), signal });
