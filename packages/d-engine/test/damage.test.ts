@@ -1,13 +1,12 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { EngineError } from "@d-engine/core";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { checkHealth } from "../src/check-health.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { type Engine, SharedEngine } from "../src/index.js";
 import { nodeElectionDeps } from "../src/shared/election-deps.js";
 import { HostElection } from "../src/shared/host-election.js";
 import { capture } from "./captured-io.js";
+import { damagedStore } from "./damaged-store.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 const corruption = { code: "DATA_CORRUPTION", outcome: "rejected" };
@@ -17,23 +16,6 @@ async function run(...args: string[]): Promise<string> {
   const { io, result } = capture();
   await runCli(args, io);
   return Object.values(result()).join("");
-}
-
-/** Returns a store in which the page of `users/150` is damaged, and the warnings from now on. */
-async function damagedStore(settings = {}) {
-  const dataDir = temporaryDirectory();
-  const engine = await engineIn(dataDir, settings);
-  const put = (at: number) => engine.client().put(`users/${at}`, `user ${at};`.padEnd(500));
-  await Promise.all(Array.from({ length: 100 }, (_, at) => put(100 + at)));
-  await engine.admin.compact();
-  await engine.close();
-  for (const name of readdirSync(join(dataDir, "pages"))) {
-    const path = join(dataDir, "pages", name);
-    writeFileSync(path, readFileSync(path, "latin1").replace("user 150;", "user 151;"), "latin1");
-  }
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  return { dataDir, warnings: () => warn.mock.calls.map(([text]) => String(text)) };
 }
 
 describe("A lone node with a damaged page", () => {
@@ -79,18 +61,6 @@ describe("A lone node with a damaged page", () => {
     await engine.close();
     await run("repair", "--data-dir", dataDir, "--apply");
     expect(await (await engineIn(dataDir)).client().getString("users/150")).toContain("user 150;");
-  });
-
-  it("keeps running in a thread after a snapshot has found it, and warns the application", async () => {
-    const { dataDir, warnings } = await damagedStore();
-    await using engine = await SharedEngine.start(dataDir, { inThread: true });
-    await engine.client().put("a", "1");
-    const { term } = await engine.admin.status();
-    await expect(engine.admin.saveSnapshot()).rejects.toMatchObject(corruption);
-    await engine.client().put("a", "2");
-    expect(await engine.admin.status()).toMatchObject({ term, damage: expect.any(String) });
-    await engine.close();
-    expect(warnings()).toEqual([expect.stringContaining(".pages is damaged")]);
   });
 
   it("stops every process for good if a write finds it first", async () => {

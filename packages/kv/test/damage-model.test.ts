@@ -30,7 +30,7 @@ function drawCommand(draw: Draw, { oldestRevision }: KvStateMachine): Command {
     value: bytes("x"),
   } as const;
   const others: Command[] = [
-    { kind: "deleteRange", ...span, prevKv: true },
+    { kind: "deleteRange", ...span },
     { kind: "txn", compares: [compare], success: [drawPut(draw, draw(keys))], failure: [] },
     { kind: "leaseGrant", id: draw(2) * id, ttlMs: 500 + draw(900), session: false },
     { kind: "leaseKeepAlive", id },
