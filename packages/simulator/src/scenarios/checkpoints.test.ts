@@ -208,10 +208,11 @@ describe("a node with page files", () => {
   });
 
   it.each([
-    { fault: "failed page read stopped a node", strike: failRead },
-    { fault: "damaged page stopped a node", strike: damageAllPages },
-  ])("ends a watch that is catching up when a $fault", async ({ fault, strike }) => {
-    const script = await Script.startCalm(lonePlan);
+    { fault: "failed page read stopped a node", strike: failRead, voters: 1 },
+    // A lone node would keep running.
+    { fault: "damaged page stopped a node", strike: damageAllPages, voters: 3 },
+  ])("ends a watch that is catching up when a $fault", async ({ fault, strike, voters }) => {
+    const script = await Script.startCalm({ ...pagedPlan, voters });
     const node = await script.leader();
     await script.fill(node, 40);
     await script.advance(100);
