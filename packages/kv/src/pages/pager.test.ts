@@ -72,6 +72,19 @@ describe("the cache", () => {
     expect(children.filter(Boolean).length).toBeLessThan(20);
   });
 
+  it("forgets the hints to the leaves below an evicted branch", () => {
+    const paged = stored(8_000, 100);
+    const { machine } = paged;
+    const { root, pager } = paged.store.forest.trees.records;
+    expect(root.level).toBe(2);
+    // Only a search that reads no page leaves a hint.
+    machine.getMulti([bytes(name(7)), bytes(name(7))]);
+    pager.cache.remove(root);
+    root.drop(pager.frames);
+    applyNext(machine, put(name(7), "new"));
+    expect(machine.get(bytes(name(7)))).toEqual(bytes("new"));
+  });
+
   it("returns values that outlive their page", () => {
     const paged = stored(2_000, 100, 8_192);
     const value = paged.machine.get(bytes(name(0)));
