@@ -15,5 +15,6 @@ export {
   type PageSource,
   type PageStore,
 } from "./ports/page-store.js";
+export type { SnapshotHash } from "./ports/snapshot-store.js";
 export type { StoreOrigin } from "./ports/storage-engine.js";
 export { shellWord } from "./shell-word.js";

@@ -191,7 +191,7 @@ export class KvStore implements LeaseStore {
     return {
       ...this.present(),
       records: new TreeRecords(this.#tree.frozen()),
-      hold: () => pin.hold(),
+      pin,
       history: this.history.view(),
     };
   }

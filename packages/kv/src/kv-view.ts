@@ -62,7 +62,12 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
 
   /** Keeps the view readable, however long it is unused, until the returned function is called. @internal */
   hold(): () => void {
-    return this.#state.hold?.() ?? (() => undefined);
+    return this.#state.pin?.hold() ?? (() => undefined);
+  }
+
+  /** See `StateSnapshot.pinnedBytes`. @internal */
+  get pinnedBytes(): number {
+    return this.#state.pin?.retiredBytes ?? 0;
   }
 
   stateHash(): StateHash {

@@ -24,7 +24,7 @@ export interface StoreState {
   readonly sessions: SessionView;
   readonly auth: AuthState;
   /** See `KvView.hold`. @internal */
-  readonly hold?: () => () => void;
+  readonly pin?: { hold(): () => void; readonly retiredBytes: number };
 }
 
 /** A `StoreState` whose ranges can be counted without a scan. */

@@ -6,6 +6,13 @@ export { damageReport } from "./driver/condition/damage-monitor.js";
 export type { DamageReporter } from "./driver/driver-setup.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
 export type { Alarm } from "./driver/membership/system-command.js";
+export type { FrozenSnapshot } from "./driver/snapshots/frozen-snapshot.js";
+export {
+  checkSpaceToReceive,
+  type TrackedTransfer,
+  type TransferDisk,
+} from "./driver/snapshots/transfer-space.js";
+export { streamFreshSnapshot } from "./kv-node/admin-node.js";
 export { accessOf, throwDenial } from "./kv-node/caller.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export type { NodeSpace } from "./kv-node/local-node.js";

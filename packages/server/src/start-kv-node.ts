@@ -253,8 +253,12 @@ async function assembleKvNode(
   const running = { node, lease, attempts, peers, security, instances, founding, search };
   const backups =
     logTap &&
-    startBackups({ ...running, logger }, backupSettings, logTap, () =>
-      placeOf(files.directory, files.fileSystem),
+    startBackups(
+      { ...running, logger },
+      backupSettings,
+      logTap,
+      () => placeOf(files.directory, files.fileSystem),
+      realPath,
     );
   return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }

@@ -47,7 +47,10 @@ const systemRandom: Random = Object.freeze({ next: () => Math.random() });
 export interface StartHooks {
   /** Receives the node's log lines. @defaultValue no logging */
   readonly logger?: Logger | undefined;
-  /** Called several times a second while a long log is read and replayed. */
+  /**
+   * Called several times a second while a long log is read and replayed. A member also reports a
+   * large snapshot from its leader, which may arrive after the start.
+   */
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
   /** Aborts startup, which rejects with the signal's reason. Ignored once the node is up. */
   readonly signal?: AbortSignal | undefined;
@@ -218,7 +221,7 @@ async function openStorage<Result>(
   security: NodeSecurity,
   logger: Logger,
 ): Promise<OpenedStorage> {
-  const { settings, signal } = setup;
+  const { settings, signal, onProgress } = setup;
   const { join } = settings;
   let isNew = false;
   let joined: Joined | undefined;
@@ -250,7 +253,7 @@ async function openStorage<Result>(
   const first = { storage, endpoints, crc32, logger, signal, ...outboundOptions(security) };
   let pulled = false;
   try {
-    pulled = await pullFirstSnapshot(first);
+    pulled = await pullFirstSnapshot({ ...first, state: setup.stateMachine.paged, onProgress });
   } catch (error) {
     await storage.close();
     throw error;

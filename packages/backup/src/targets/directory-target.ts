@@ -8,12 +8,21 @@ import { BACKUP_NAME_START } from "../format/backup-name.js";
 import type { BackupTarget, TargetEntry } from "./backup-target.js";
 import { unfinishedFile, writeNewFile } from "./new-file.js";
 
+/** The disk of the data directory, which a target may share. */
+export interface DataDisk {
+  readonly path: string;
+  /** Measures the space that backups may still take there. */
+  spareBytes(): number;
+}
+
 /** Keeps backups as files in a directory, which the first backup creates. */
 export class DirectoryTarget implements BackupTarget {
   readonly #path: string;
   readonly #signal: AbortSignal;
+  readonly #dataDisk: DataDisk | undefined;
 
-  constructor(path: string, signal: AbortSignal) {
+  constructor(path: string, signal: AbortSignal, dataDisk?: DataDisk) {
+    this.#dataDisk = dataDisk;
     this.#path = path;
     this.#signal = signal;
   }
@@ -34,18 +43,33 @@ export class DirectoryTarget implements BackupTarget {
     });
   }
 
-  async write(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  async write(name: string, pieces: AsyncIterable<Uint8Array>, bytes = 0): Promise<void> {
     refuseGarbledPath(this.#path);
     await naming("creating", this.#path, () => mkdir(this.#path, { recursive: true, mode: 0o700 }));
+    await this.#checkSpace(bytes);
     // An attempt that failed after its rename has left the same content under this name.
     await this.remove(name);
     await writeNewFile(this.describe(name), pieces, async () => this.#signal.throwIfAborted());
   }
 
+  /** If a full backup turns out larger than `bytes`, the node cancels it in time. */
+  async #checkSpace(bytes: number): Promise<void> {
+    const disk = this.#dataDisk;
+    const missingBytes = bytes - (disk?.spareBytes() ?? bytes);
+    if (disk === undefined || missingBytes <= 0) return;
+    const deviceOf = async (path: string) => (await naming("reading", path, () => stat(path))).dev;
+    if ((await deviceOf(this.#path)) !== (await deviceOf(disk.path))) return;
+    throw new EngineError(
+      "DISK_FULL",
+      `${this.#path} is on the disk of the data directory, and the store needs the space that is ` +
+        `left; set backupTo to another disk, or free at least ${Math.ceil(missingBytes / 2 ** 20)} MiB`,
+    );
+  }
+
   async *read(name: string): AsyncGenerator<Uint8Array> {
     const path = this.describe(name);
     try {
-      yield* createReadStream(path, { signal: this.#signal });
+      yield* createReadStream(path, { signal: this.#signal, highWaterMark: 256 * 1024 });
     } catch (error) {
       this.#signal.throwIfAborted();
       throw failure("reading", path, error);

@@ -3,7 +3,7 @@ import { nodeClock } from "@d-engine/storage";
 import { type BackupLocation, parseLocation } from "./backup-location.js";
 import type { ResolvedBackupSettings } from "./backup-settings.js";
 import type { BackupTarget } from "./backup-target.js";
-import { DirectoryTarget } from "./directory-target.js";
+import { type DataDisk, DirectoryTarget } from "./directory-target.js";
 import { CredentialCache } from "./s3/credential-cache.js";
 import type { Variables } from "./s3/s3-account.js";
 import { type S3Access, S3Client } from "./s3/s3-client.js";
@@ -29,6 +29,7 @@ export interface TargetSurroundings {
   readonly variables?: Variables;
   /** By default, the delay before a retry does not keep the process alive. */
   readonly clock?: S3Access["clock"];
+  readonly dataDisk?: DataDisk | undefined;
 }
 
 /** The targets of one opener share their credentials and warn only once, so keep one per engine. */
@@ -36,6 +37,7 @@ export function targetOpener(
   settings: Partial<ResolvedBackupSettings>,
   {
     logger,
+    dataDisk,
     variables = processVariables,
     clock = { wallMs: nodeClock.wallMs, setTimer: nodeClock.setTimer },
   }: TargetSurroundings,
@@ -56,7 +58,7 @@ export function targetOpener(
   };
   const access = { endpoint, region, variables, credentials, clock, encryption, onVersioned };
   return (signal, onRetry, location = parseLocation(backupTo, "backupTo")) =>
-    openTarget(location, { ...access, signal, ...(onRetry && { onRetry }) });
+    openTarget(location, { ...access, signal, ...(onRetry && { onRetry }) }, dataDisk);
 }
 
 /**
@@ -67,8 +69,10 @@ export function targetOpener(
 export function openTarget(
   location: BackupLocation,
   access: S3Access & { readonly encryption?: ServerEncryption },
+  dataDisk?: DataDisk,
 ): BackupTarget {
-  if (location.kind === "directory") return new DirectoryTarget(location.path, access.signal);
+  if (location.kind === "directory")
+    return new DirectoryTarget(location.path, access.signal, dataDisk);
   return new S3Target(new S3Client(location.bucket, access), location.prefix, access.encryption);
 }
 

@@ -41,6 +41,7 @@ export interface BackedUpNode {
 export interface TakenSnapshot {
   /** The snapshot, sealed as a backup. */
   readonly pieces: AsyncIterable<Uint8Array>;
+  /** A low estimate of its size, which leaves out the history. */
   readonly bytes: number;
   readonly index: number;
   readonly revision: number;

@@ -32,6 +32,15 @@ export interface SnapshotStore {
   receive(label: SnapshotLabel): Promise<SnapshotWriter>;
   /** Opens a complete snapshot. Rejects with `INVALID_REQUEST` if it is no longer retained. */
   open(lastIncluded: LogId): Promise<SnapshotFile>;
+
+  /** Starts the checksum of a label, for a snapshot that is sent without being stored. @internal */
+  readonly newHash?: (() => SnapshotHash) | undefined;
+}
+
+/** An incremental SHA-256. @internal */
+export interface SnapshotHash {
+  update(bytes: Uint8Array): void;
+  digest(): Uint8Array;
 }
 
 export interface SnapshotWriter {

@@ -99,6 +99,16 @@ export interface StateSnapshot {
   next(bytesMax: number): readonly SnapshotRecord[];
   /** Releases the frozen state. Idempotent. */
   release(): void;
+
+  /** The size of the files that this state keeps and the current one has given up. @internal */
+  readonly pinnedBytes?: number | undefined;
+
+  /**
+   * Returns a second reader at the same position, which is valid until the first is released. It
+   * may return `undefined`, but not at the start.
+   * @internal
+   */
+  fork?(): StateSnapshot | undefined;
 }
 
 /** A new state being built alongside the current one. To abandon it, drop the reference. */

@@ -56,6 +56,8 @@ export interface RecoveryProgress {
   readonly done: number;
   readonly total: number;
   readonly unit: "bytes" | "entries";
+  /** True while the snapshot is being received from the leader, before it is loaded. */
+  readonly isReceiving?: boolean;
 }
 
 /** The options that an engine passes to `StorageEngine.open`. */

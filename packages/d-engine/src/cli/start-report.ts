@@ -39,8 +39,8 @@ export function humanReport(io: CliIo, tls = ""): StartReport {
   const say = (line: string): void => io.out(`${line}\n`);
   return {
     starting: (dataDir) => say(`starting from ${dataDir} …`),
-    progress: throttled(({ phase, done, total, unit }) => {
-      const what = PHASES[phase];
+    progress: throttled(({ phase, done, total, unit, isReceiving }) => {
+      const what = isReceiving ? "receiving the snapshot" : PHASES[phase];
       const percent = total === 0 ? 100 : Math.floor((done / total) * 100);
       say(`${what}: ${percent} % of ${total.toLocaleString("en-US")} ${unit}`);
     }),

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { EngineError } from "@d-engine/core";
 import type { KvView } from "@d-engine/kv";
 import { afterRequest, type ServedCall, type ServeStream } from "@d-engine/node";
+import type { TrackedTransfer } from "@d-engine/node/internal";
 import { create, toBinary } from "@d-engine/proto";
 import { SnapshotResponseSchema } from "@d-engine/proto/etcd";
 import { refusal, toEtcdError } from "../errors.js";
@@ -30,7 +31,7 @@ export function serveSnapshot(etcd: EtcdNode): ServeStream {
       open += 1;
       try {
         await etcd.begun(call);
-        await new SnapshotSending(etcd, call, gone.signal).run();
+        await new SnapshotSending(etcd, call, gone.signal).run((error) => gone.abort(error));
       } finally {
         open -= 1;
       }
@@ -50,6 +51,7 @@ class SnapshotSending {
   readonly #checksum = createHash("sha256");
   #turnEndsMs = 0;
   #left = 0;
+  #tracked: TrackedTransfer | undefined;
 
   constructor(etcd: EtcdNode, call: ServedCall, gone: AbortSignal) {
     this.#etcd = etcd;
@@ -57,9 +59,16 @@ class SnapshotSending {
     this.#gone = gone;
   }
 
-  async run(): Promise<void> {
-    const view = this.#etcd.node.store.view();
-    await this.#sendView(view).finally(view.hold());
+  /** `cancel` must abort the signal, which ends a stalled send too. */
+  async run(cancel: (error: EngineError) => void): Promise<void> {
+    const { store, driver } = this.#etcd.node;
+    const view = store.view();
+    this.#tracked = driver.transferSpace.track({ pinnedBytes: () => view.pinnedBytes, cancel });
+    try {
+      await this.#sendView(view).finally(view.hold());
+    } finally {
+      this.#tracked.end();
+    }
   }
 
   async #sendView(view: KvView): Promise<void> {
@@ -89,6 +98,7 @@ class SnapshotSending {
       const blob = bytes.subarray(at, at + blobBytes);
       this.#checksum.update(blob);
       this.#left -= blob.length;
+      this.#tracked?.sent(blob.length);
       await this.#send(blob);
       await this.#turn();
     }
@@ -119,6 +129,7 @@ class SnapshotSending {
     if (clock.nowMs() < this.#turnEndsMs) return;
     await new Promise<void>((resolve) => clock.defer(resolve));
     this.#gone.throwIfAborted();
+    this.#tracked?.sent(0);
     this.#turnEndsMs = clock.nowMs() + turnMs;
   }
 }

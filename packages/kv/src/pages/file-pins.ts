@@ -17,6 +17,8 @@ export class FilePin {
   flushesLeft = 2;
   /** False if all its views are held, so that the files need not outlast the last release. */
   lingers = true;
+  /** The size of its files that the state no longer has. */
+  retiredBytes = 0;
 
   constructor(files: Iterable<number>) {
     this.files = new Set(files);
@@ -56,6 +58,11 @@ export class FilePins {
     return () => {
       for (const release of releases) release();
     };
+  }
+
+  /** Notes that the state has given up a file. */
+  retire(file: number, bytes: number): void {
+    for (const pin of this.#pins) if (pin.files.has(file)) pin.retiredBytes += bytes;
   }
 
   needs(file: number): boolean {

@@ -168,7 +168,9 @@ export class PageSpace {
 
   /** Gives up the files. Views keep theirs. */
   close(): void {
-    if (!this.#isClosed) this.pin.holders--;
+    if (this.#isClosed) return;
+    this.pin.holders--;
+    for (const [file, { bytes }] of this.files) this.pager.pins.retire(file, bytes);
     this.#isClosed = true;
     this.pager.cache.users.delete(this);
   }
@@ -200,7 +202,9 @@ export class PageSpace {
       const use = this.#useOf(number);
       use.liveBytes -= less;
       invariant(use.liveBytes >= 0, () => `more of page file ${number} was freed than was used`);
-      if (use.liveBytes === 0) this.files.delete(number);
+      if (use.liveBytes > 0) continue;
+      this.files.delete(number);
+      this.pager.pins.retire(number, use.bytes);
     }
     this.#renewPin(file);
   }

@@ -28,7 +28,7 @@ const bitsMax = 2 ** 24;
 export class KvSnapshot implements StateSnapshot {
   readonly lastApplied: LogIndex;
   #view: KvView | undefined;
-  readonly #releaseFiles: () => void;
+  readonly #releaseFiles: (() => void) | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
   /** Revisions that wrote a current record. Events of other revisions need no lookup. */
@@ -39,11 +39,30 @@ export class KvSnapshot implements StateSnapshot {
   /** Leases, sessions, users and roles. */
   #leases: Iterator<SnapshotRecord> | undefined;
 
-  constructor(view: KvView) {
+  /** With `origin`, it continues from that reader's position, and relies on its hold. */
+  constructor(view: KvView, origin?: KvSnapshot) {
     this.#view = view;
-    this.#releaseFiles = view.hold();
     this.lastApplied = view.lastApplied;
-    this.#present = new RevisionMarks(view.revision + 1 - view.state.history.oldestEventRevision);
+    if (origin === undefined) {
+      this.#releaseFiles = view.hold();
+      this.#present = new RevisionMarks(view.revision + 1 - view.state.history.oldestEventRevision);
+      return;
+    }
+    this.#present = origin.#present;
+    this.#step = origin.#step;
+    this.#lastKey = origin.#lastKey;
+    this.#revision = origin.#revision;
+    this.#place = origin.#place;
+  }
+
+  /** @internal */
+  get pinnedBytes(): number | undefined {
+    return this.#view?.pinnedBytes;
+  }
+
+  /** The position within the leases cannot be copied. @internal */
+  fork(): StateSnapshot | undefined {
+    return this.#leases === undefined ? this.#view && new KvSnapshot(this.#view, this) : undefined;
   }
 
   next(bytesMax: number): readonly SnapshotRecord[] {
@@ -62,7 +81,7 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   release(): void {
-    this.#releaseFiles();
+    this.#releaseFiles?.();
     this.#view = undefined;
     this.#leases = undefined;
   }

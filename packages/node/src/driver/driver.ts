@@ -39,7 +39,9 @@ import type {
   MembershipChangeOptions,
 } from "./request-options.js";
 import type { ProposalOptions, Requests } from "./requests.js";
+import type { FrozenSnapshot } from "./snapshots/frozen-snapshot.js";
 import type { LogKeptFor } from "./snapshots/log-purger.js";
+import type { TransferSpace } from "./snapshots/transfer-space.js";
 import type { TickFeed } from "./tick-feed.js";
 import { TICK_WITHIN_MS } from "./ticker.js";
 import type { Admission } from "./writes/admission-control.js";
@@ -390,6 +392,17 @@ export class Driver<Result> {
   async openSnapshot(): Promise<SnapshotFile> {
     this.checkServing();
     return this.#parts.snapshots.open();
+  }
+
+  /** See `AdminNode.freezeSnapshot`. @internal */
+  freezeSnapshot(): FrozenSnapshot {
+    this.checkServing();
+    return this.#parts.snapshots.freeze();
+  }
+
+  /** @internal */
+  get transferSpace(): TransferSpace {
+    return this.#parts.snapshots.space;
   }
 
   /** The label of the newest complete snapshot, or `undefined` if there is none. */

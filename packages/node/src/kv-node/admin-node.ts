@@ -7,6 +7,7 @@ import type {
   SnapshotLabel,
 } from "@d-engine/core";
 import type { DeadlineOptions } from "../driver/request-options.js";
+import type { FrozenSnapshot } from "../driver/snapshots/frozen-snapshot.js";
 import type { LocalNode } from "./local-node.js";
 
 /** Admin operations that a node performs without forwarding. `Driver` implements this interface. */
@@ -24,6 +25,8 @@ export interface AdminNode {
   readonly newestSnapshot: SnapshotLabel | undefined;
   /** Opens the latest snapshot, creating one if there is none. The caller must close it. */
   openSnapshot(): Promise<SnapshotFile>;
+  /** Freezes everything applied so far, without a file. The caller must release it. @internal */
+  freezeSnapshot(): FrozenSnapshot;
 }
 
 /**
@@ -33,9 +36,39 @@ export interface AdminNode {
 export async function saveFreshSnapshot(
   node: LocalNode,
   admin: AdminNode,
-  options: DeadlineOptions & { readonly eventual: boolean },
+  options: Freshness,
 ): Promise<SnapshotLabel> {
-  const { eventual, ...deadline } = options;
-  if (!eventual) await node.read([], { ...deadline, consistency: "linearizable" });
+  await catchUp(node, options);
   return await admin.saveSnapshot({ signal: options.signal });
+}
+
+/**
+ * Like `saveFreshSnapshot`, but streams what `read` makes of the frozen state. The signal releases
+ * the state at once, even while the reader is stalled.
+ * @internal
+ */
+export async function* streamFreshSnapshot<Piece>(
+  node: LocalNode,
+  admin: AdminNode,
+  options: Freshness,
+  read: (frozen: FrozenSnapshot) => AsyncIterable<Piece>,
+): AsyncGenerator<Piece, void> {
+  const { signal } = options;
+  await catchUp(node, options);
+  signal?.throwIfAborted();
+  const frozen = admin.freezeSnapshot();
+  const cancel = (): void => frozen.release(signal?.reason as Error);
+  signal?.addEventListener("abort", cancel);
+  try {
+    yield* read(frozen);
+  } finally {
+    signal?.removeEventListener("abort", cancel);
+    frozen.release();
+  }
+}
+
+type Freshness = DeadlineOptions & { readonly eventual: boolean };
+
+async function catchUp(node: LocalNode, { eventual, ...deadline }: Freshness): Promise<void> {
+  if (!eventual) await node.read([], { ...deadline, consistency: "linearizable" });
 }

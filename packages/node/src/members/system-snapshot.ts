@@ -19,8 +19,8 @@ export class SystemSnapshot implements StateSnapshot {
   /** The system records, copied up front because their number is small and bounded. */
   readonly #own: SnapshotRecord[];
 
-  constructor(registry: InstanceRegistry, inner: StateSnapshot) {
-    this.#own = [...systemRecords(registry)];
+  constructor(own: InstanceRegistry | SnapshotRecord[], inner: StateSnapshot) {
+    this.#own = [...(Array.isArray(own) ? own : systemRecords(own))];
     this.#inner = inner;
   }
 
@@ -33,6 +33,15 @@ export class SystemSnapshot implements StateSnapshot {
     const records = this.#inner.next(bytesMax);
     for (const { key } of records) checkInner(key);
     return records;
+  }
+
+  get pinnedBytes(): number | undefined {
+    return this.#inner.pinnedBytes;
+  }
+
+  fork(): StateSnapshot | undefined {
+    const inner = this.#inner.fork?.();
+    return inner && new SystemSnapshot(this.#own, inner);
   }
 
   release(): void {

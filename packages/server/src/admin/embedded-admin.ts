@@ -50,6 +50,7 @@ import {
 import type { Caller, LocalNode, ReadRequestOptions } from "@d-engine/node";
 import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node";
 import type { LeaderLink } from "@d-engine/node/internal";
+import { streamFreshSnapshot } from "@d-engine/node/internal";
 import { nodeClock } from "@d-engine/storage";
 import { adminLink } from "../node-client.js";
 import type { NodeSecurity } from "../security/node-security.js";
@@ -219,18 +220,14 @@ export class EmbeddedAdmin implements ClusterAdmin {
 
   async saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo> {
     ADMIN_CALLS.saveSnapshot(options);
-    return infoOf(await this.#save(options ?? {}));
+    return infoOf(await saveFreshSnapshot(this.#node, this.#admin, this.#freshness(options)));
   }
 
   async *downloadSnapshot(options?: SnapshotOptions): AsyncGenerator<Uint8Array, void> {
     ADMIN_CALLS.downloadSnapshot(options);
-    await this.#save(options ?? {});
-    const file = await this.#admin.openSnapshot();
-    try {
-      yield* sealedBackup(file.pieces(pieceBytes), infoOf(file.label).checksum);
-    } finally {
-      await file.close();
-    }
+    yield* streamFreshSnapshot(this.#node, this.#admin, this.#freshness(options), (frozen) =>
+      sealedBackup(frozen.pieces(pieceBytes)),
+    );
   }
 
   /** Other processes call this object too, so the next forwarded call connects again. */
@@ -254,10 +251,10 @@ export class EmbeddedAdmin implements ClusterAdmin {
     return { caller: this.#caller, signal: options?.signal, timeoutMs: options?.timeoutMs };
   }
 
-  async #save({ consistency, signal, timeoutMs }: SnapshotOptions): Promise<SnapshotLabel> {
+  /** Checks that the caller may take a snapshot, and converts its options. */
+  #freshness({ consistency, signal, timeoutMs }: SnapshotOptions = {}) {
     this.#node.auth.checkRoot(this.#caller, "take snapshots");
-    const eventual = consistency === "eventual";
-    return await saveFreshSnapshot(this.#node, this.#admin, { eventual, signal, timeoutMs });
+    return { eventual: consistency === "eventual", signal, timeoutMs };
   }
 
   async #change(

@@ -24,7 +24,9 @@ import { type FileSystem, IDENTITY_NAME, naming, originOf } from "@d-engine/stor
 import type { StartedKvNode } from "../start-kv-node.js";
 import type { BackupTap } from "./backup-tap.js";
 
-const pieceBytes = 64 * 1024;
+const pieceBytes = 256 * 1024;
+/** The least that a snapshot adds to the key and value of a record. */
+const recordOverheadBytes = 12;
 
 /** @throws EngineError `INVALID_REQUEST` if the backups would be inside the data directory */
 export function checkBackupsApart(backupTo: string, dataDir: string): void {
@@ -54,6 +56,7 @@ export function startBackups(
   settings: ResolvedBackupSettings,
   tap: BackupTap,
   place: BackedUpNode["place"],
+  dataDir?: string,
 ): BackupScheduler {
   const { driver } = node;
   if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
@@ -63,10 +66,12 @@ export function startBackups(
         "read it; pass its value as backupKey",
     );
   }
+  const spareBytes = () => driver.transferSpace.spareBytes;
+  const dataDisk = dataDir === undefined ? undefined : { path: dataDir, spareBytes };
   const scheduler = new BackupScheduler({
     node: { ...backedUpNode(node, instances, tap), place },
     settings,
-    openTarget: targetOpener(settings, { logger: backupLogger(logger) }),
+    openTarget: targetOpener(settings, { logger: backupLogger(logger), dataDisk }),
     clock: nodeClock,
     logger: backupLogger(logger),
     warnAtStop: (message) => backupLogger(logger).warn(message),
@@ -143,17 +148,16 @@ function backedUpNode(
       return { revision: store.revision, authRevision: store.auth.revision };
     },
     async withSnapshot(signal, use) {
-      await driver.saveSnapshot({ signal });
-      const file = await driver.openSnapshot();
+      signal.throwIfAborted();
+      const frozen = driver.freezeSnapshot();
       try {
-        const { checksum, bytes, lastIncluded } = file.label;
-        const { meta, revision } = await readSnapshotHead(file.pieces(pieceBytes));
-        const plain = untilAborted(file.pieces(pieceBytes), signal);
-        const pieces = sealedBackup(plain, Buffer.from(checksum).toString("hex"));
-        const { createdAtMs } = meta;
+        const bytes = store.bytes + store.keys * recordOverheadBytes;
+        const { meta, revision } = await readSnapshotHead(frozen.pieces(pieceBytes));
+        const pieces = sealedBackup(untilAborted(frozen.pieces(pieceBytes), signal));
+        const { createdAtMs, lastIncluded } = meta;
         return await use({ pieces, bytes, index: lastIncluded.index, revision, createdAtMs });
       } finally {
-        await file.close();
+        frozen.release();
       }
     },
     lastApplied: () => store.lastApplied,

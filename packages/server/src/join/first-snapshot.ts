@@ -1,8 +1,10 @@
-import type { Logger } from "@d-engine/core";
+import type { Logger, RecoveryProgress } from "@d-engine/core";
 import { type Clock, isEngineError, type NodeIdentity, type OpenedStorage } from "@d-engine/core";
 import type { PeerProof } from "@d-engine/node";
 import { FEATURE_LEVEL } from "@d-engine/node";
+import { checkSpaceToReceive, type TransferDisk } from "@d-engine/node/internal";
 import type { Crc32 } from "@d-engine/storage";
+import type { PullProgress } from "../peers/snapshot-pull.js";
 import { pullSnapshot } from "../peers/snapshot-puller.js";
 import type { Dial } from "../wire/dial.js";
 
@@ -10,6 +12,8 @@ export interface FirstSnapshotOptions {
   readonly storage: OpenedStorage;
   /** `host:port` of the members to try, starting with the leader if it is known. */
   readonly endpoints: readonly string[];
+  readonly state?: TransferDisk["state"];
+  readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
   readonly crc32: Crc32;
   readonly logger: Logger;
   readonly dial: Dial;
@@ -32,15 +36,19 @@ export function beginsEmpty({ identity, log, snapshots }: OpenedStorage): boolea
  * it. If the download fails, the node starts anyway and the leader sends one later.
  */
 export async function pullFirstSnapshot(options: FirstSnapshotOptions): Promise<boolean> {
-  const { storage, logger, signal } = options;
+  const { storage, state, logger, signal, onProgress } = options;
   const { snapshots } = storage;
   const [first, ...others] = options.endpoints;
   if (snapshots === undefined || first === undefined) return false;
   const { clusterId, nodeId, instanceId }: NodeIdentity = storage.identity;
   const identity = { clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL };
+  const onChunk = ({ label, bytes: done }: PullProgress): void => {
+    checkSpaceToReceive({ pages: storage.pages, state }, label, done);
+    onProgress?.({ phase: "snapshot", done, total: label.bytes, unit: "bytes", isReceiving: true });
+  };
   try {
     const endpoints = [first, ...others] as const;
-    const label = await pullSnapshot({ ...options, endpoints, identity, snapshots });
+    const label = await pullSnapshot({ ...options, endpoints, identity, snapshots, onChunk });
     return label !== undefined;
   } catch (error) {
     // After a failed write the disk contents are unknown, so the node must not start.

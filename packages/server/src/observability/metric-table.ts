@@ -209,6 +209,7 @@ export const METRICS: readonly MetricRow[] = [
   byLabel("snapshots_total", "snapshots by outcome", "outcome", {
     made: "snapshotsMade",
     failed: "snapshotsFailed",
+    canceled: "snapshotsCanceled",
     sent: "snapshotsSent",
     installed: "snapshotsInstalled",
   }),

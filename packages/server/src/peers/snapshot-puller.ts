@@ -30,6 +30,8 @@ export interface PullSnapshotOptions {
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue the system clock */
   readonly clock?: Clock;
+  /** Called after each chunk. An `EngineError` that it throws ends the download. @internal */
+  readonly onChunk?: (progress: PullProgress) => void;
   /** Returns a random number in [0, 1). */
   readonly random?: () => number;
 }
@@ -69,6 +71,7 @@ export async function pullSnapshot(
         onProgress: (progress) => {
           if (progress.bytes > furthest) attempts = 0;
           furthest = Math.max(furthest, progress.bytes);
+          options.onChunk?.(progress);
           report(progress);
         },
       });

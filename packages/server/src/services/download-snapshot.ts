@@ -1,26 +1,31 @@
-import { EngineError, type SnapshotFile } from "@d-engine/core";
+import { createHash } from "node:crypto";
+import { EngineError } from "@d-engine/core";
 import type { LocalNode, ServedCall, ServeStream } from "@d-engine/node";
-import { type AdminNode, afterRequest, decodeRequest, saveFreshSnapshot } from "@d-engine/node";
+import { type AdminNode, afterRequest, decodeRequest } from "@d-engine/node";
+import { type FrozenSnapshot, streamFreshSnapshot } from "@d-engine/node/internal";
 import { create, admin as proto, toBinary } from "@d-engine/proto";
 import { wireInfo } from "./save-snapshot.js";
 
 const pieceBytes = 256 * 1024;
-/** Maximum concurrent downloads, since each one pins a snapshot on disk. */
+/** Maximum concurrent downloads, since each one pins page files. */
 const downloadsMax = 4;
 
-/** Takes a snapshot and streams the file as fast as the client reads it. */
+/** Streams a frozen state as fast as the client reads it. */
 export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream {
   let open = 0;
   return afterRequest((bytes, call) => {
     node.auth.checkRoot(call.caller, "take backups, which contain every key");
     if (open >= downloadsMax) throw tooMany();
-    const { eventual } = decodeRequest(proto.DownloadSnapshotRequestSchema, bytes);
+    const { eventual, checksumLast } = decodeRequest(proto.DownloadSnapshotRequestSchema, bytes);
     call.greet();
     open++;
     const gone = new AbortController();
     const download = async (): Promise<void> => {
-      await saveFreshSnapshot(node, admin, { eventual, signal: gone.signal });
-      await send(call, await admin.openSnapshot(), gone.signal);
+      const { signal } = gone;
+      const read = (frozen: FrozenSnapshot) => piecesOf(frozen, checksumLast);
+      for await (const piece of streamFreshSnapshot(node, admin, { eventual, signal }, read)) {
+        await write(call, create(proto.SnapshotPieceSchema, piece), signal);
+      }
     };
     void download()
       .then(
@@ -34,15 +39,22 @@ export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream
   });
 }
 
-async function send(call: ServedCall, file: SnapshotFile, gone: AbortSignal): Promise<void> {
-  try {
-    await write(call, create(proto.SnapshotPieceSchema, { snapshot: wireInfo(file.label) }), gone);
-    for await (const data of file.pieces(pieceBytes)) {
-      await write(call, create(proto.SnapshotPieceSchema, { data }), gone);
-    }
-  } finally {
-    await file.close();
+/** Clients up to 0.4.0 need the checksum first, so the state is encoded twice for them. */
+async function* piecesOf(frozen: FrozenSnapshot, isChecksumLast: boolean) {
+  const { lastIncluded } = frozen;
+  const hash = createHash("sha256");
+  let bytes = isChecksumLast ? 0 : await frozen.scan((data) => hash.update(data));
+  const info = (checksum: Uint8Array) => ({
+    snapshot: wireInfo({ lastIncluded, checksum, bytes }),
+  });
+  yield info(isChecksumLast ? new Uint8Array(0) : hash.digest());
+  for await (const data of frozen.pieces(pieceBytes)) {
+    yield { data };
+    if (!isChecksumLast) continue;
+    hash.update(data);
+    bytes += data.length;
   }
+  if (isChecksumLast) yield info(hash.digest());
 }
 
 /** Resolves once the piece is flushed. If the client stalls, this waits until it disconnects. */

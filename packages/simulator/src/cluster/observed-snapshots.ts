@@ -26,6 +26,11 @@ export class ObservedSnapshots implements SnapshotStore {
     this.#watch = watch;
   }
 
+  /** @internal */
+  get newHash(): SnapshotStore["newHash"] {
+    return this.#store.newHash;
+  }
+
   get newest(): SnapshotLabel | undefined {
     return this.#store.newest;
   }

@@ -44,6 +44,11 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#partial = partial;
   }
 
+  /** @internal */
+  get newHash(): SnapshotStore["newHash"] {
+    return this.#context.sha256;
+  }
+
   get newest(): SnapshotLabel | undefined {
     return this.#catalog.newest;
   }

@@ -7,8 +7,18 @@ import type { S3Client, S3Request } from "./s3-client.js";
 import { S3Error } from "./s3-error.js";
 import { elements, escaped, textOf } from "./xml.js";
 
-/** S3 takes up to 10,000 parts of at least 5 MiB. The margin covers the overhead of encryption. */
-const [partBytesMin, partsMax] = [5 * 1024 * 1024, 9_900];
+/**
+ * S3 takes up to 10,000 parts of 5 MiB to 5 GiB, and Cloudflare R2 needs them to be of one size. The
+ * size of a backup is only an estimate, so the parts leave room for eight times as much, and for at
+ * least 43 GiB. Only beyond that do they grow.
+ */
+const parts = {
+  bytesMin: 5 * 1024 * 1024,
+  bytesMax: 2 ** 30,
+  expected: 1_125,
+  equal: 9_000,
+  doubleEvery: 110,
+};
 const pagesMax = 1_000;
 const binary = { "content-type": "application/octet-stream" };
 
@@ -57,13 +67,17 @@ export class S3Target implements BackupTarget {
 
   async write(name: string, pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<void> {
     const key = this.#prefix + name;
-    const partBytes = Math.max(partBytesMin, Math.ceil(bytes / partsMax));
+    const partBytes = partBytesOf(bytes, 0);
+    const bytesOf = (part: number) => partBytesOf(bytes, part);
     // Encryption and framing add a little.
     const expectedBytes = Math.ceil(1.001 * bytes) + 1_024;
     const etags: string[] = [];
     let uploadId: string | undefined;
     try {
-      for await (const { block, isLast } of inBlocks(pieces, partBytes, { expectedBytes })) {
+      for await (const { block, isLast } of inBlocks(pieces, partBytes, {
+        expectedBytes,
+        bytesOf,
+      })) {
         const put = { method: "PUT", key, body: block, headers: await digestsOf(block) } as const;
         if (isLast && uploadId === undefined) {
           await this.#client.call({ ...put, headers: { ...put.headers, ...this.#creation } });
@@ -164,6 +178,13 @@ export class S3Target implements BackupTarget {
     const key = textOf(element, "Key");
     return key.startsWith(this.#prefix) ? key.slice(this.#prefix.length) : "";
   }
+}
+
+/** Returns the size of a part, counted from 0, of an object that has about `bytes` bytes. */
+export function partBytesOf(bytes: number, part: number): number {
+  const doublings = Math.max(0, Math.ceil((part + 1 - parts.equal) / parts.doubleEvery));
+  const first = Math.max(parts.bytesMin, Math.ceil(bytes / parts.expected));
+  return Math.min(first * 2 ** doublings, parts.bytesMax);
 }
 
 function objectsAfter(page: string): Query {

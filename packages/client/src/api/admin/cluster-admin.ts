@@ -349,8 +349,11 @@ export interface ClusterAdmin extends AsyncDisposable {
    * Streams a backup in chunks. Write them to a single file for `d-engine snapshot restore`. The
    * checksum comes last, so the backup is complete only if the iteration ends without an error.
    * The backup is not encrypted and contains every key and password hash, so make the file private.
+   * The node makes no local copy, and keeps serving meanwhile.
    *
-   * @throws EngineError `DATA_CORRUPTION` if the downloaded bytes differ from the file on the node
+   * @throws EngineError `DATA_CORRUPTION` if the store is damaged or the bytes changed in transit;
+   *   `DISK_FULL` if the download would fill the node's disk; `COMPACTED` if you stop reading for
+   *   ten minutes while the store changes
    * @example
    * import { rename, rm, writeFile } from "node:fs/promises";
    * import { verifyBackup } from "d-engine";

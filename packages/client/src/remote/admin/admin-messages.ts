@@ -161,11 +161,15 @@ export function encodeTransfer(target: NodeId): Uint8Array {
 }
 
 export function encodeSnapshotRequest(eventual: boolean): Uint8Array {
-  // The save and download requests have the same single field.
   return toBinary(
     admin.SaveSnapshotRequestSchema,
     create(admin.SaveSnapshotRequestSchema, { eventual }),
   );
+}
+
+export function encodeDownloadRequest(eventual: boolean): Uint8Array {
+  const schema = admin.DownloadSnapshotRequestSchema;
+  return toBinary(schema, create(schema, { eventual, checksumLast: true }));
 }
 
 export function decodeSaved(body: Uint8Array): SnapshotInfo {

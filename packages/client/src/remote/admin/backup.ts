@@ -7,13 +7,13 @@ import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
  * bytes. Any copy of a backup can thus be verified, and the file is still a valid
  * `d_engine.common.Snapshot` message.
  *
- * Yields `pieces` followed by the seal. Throws `DATA_CORRUPTION` instead of sealing if `checksum`
- * (hexadecimal) is given and does not match.
+ * Yields `pieces` followed by the seal. Throws `DATA_CORRUPTION` instead of sealing if `expected`
+ * (hexadecimal) is given and does not match. A function is called after the last piece.
  * @internal
  */
 export async function* sealedBackup(
   pieces: AsyncIterable<Uint8Array>,
-  checksum: string | undefined,
+  expected?: string | (() => string),
 ): AsyncGenerator<Uint8Array, void> {
   const hash = createHash("sha256");
   let bytes = 0;
@@ -23,6 +23,7 @@ export async function* sealedBackup(
     yield piece;
   }
   const digest = hash.digest();
+  const checksum = typeof expected === "function" ? expected() : expected;
   if (checksum !== undefined && digest.toString("hex") !== checksum) {
     throw new EngineError(
       "DATA_CORRUPTION",

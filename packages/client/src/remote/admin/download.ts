@@ -7,17 +7,17 @@ import { InboundStream } from "../../connections/inbound-stream.js";
 import { failureOfStatus } from "../../protocol/call-failure.js";
 import { errorOfFailure } from "../../routing/retrying-caller.js";
 import type { AdminCaller } from "./admin-caller.js";
-import { decodePiece, encodeSnapshotRequest, infoOf } from "./admin-messages.js";
+import { decodePiece, encodeDownloadRequest, infoOf } from "./admin-messages.js";
 
 /** A download that has begun fails after this long without data. */
 const silenceMs = 120_000;
-/** The node sends nothing until it has written its whole store to a file. */
+/** A node up to 0.4.0 sends nothing until it has written its whole store to a file. */
 const creationMsDefault = 3_600_000;
 
 /** A snapshot download in progress. */
 export interface Download {
-  /** The file's checksum, as reported by the node. */
-  readonly checksum: string;
+  /** Returns the checksum that the node has reported. Call it after the last chunk. */
+  readonly checksum: () => string;
   /** The file's chunks, in order. */
   readonly pieces: AsyncIterable<Uint8Array>;
   /** Cancels the download. Idempotent. */
@@ -37,7 +37,7 @@ export async function downloadFrom(
   const messages = new SnapshotMessages(address, clock, creationMs, signal);
   const path = pathOf(admin.AdminService.method.downloadSnapshot);
   const call = channel.open({ path, headers, timeoutMs }, messages);
-  call.send(encodeSnapshotRequest(consistency === "eventual"));
+  call.send(encodeDownloadRequest(consistency === "eventual"));
   call.end();
   messages.from(call);
   try {
@@ -45,20 +45,28 @@ export async function downloadFrom(
     if (first === undefined) {
       throw new EngineError("INVALID_RESPONSE", `${address}: no snapshot was sent`);
     }
-    const { checksum } = infoOf(decodePiece(first).snapshot);
-    return { checksum, pieces: dataOf(messages), end: () => messages.cancel() };
+    return downloadOf(messages, address, infoOf(decodePiece(first).snapshot).checksum);
   } catch (error) {
     messages.cancel();
     throw error;
   }
 }
 
-async function* dataOf(messages: SnapshotMessages): AsyncGenerator<Uint8Array, void> {
-  for (;;) {
-    const message = await messages.next(silenceMs);
-    if (message === undefined) return;
-    yield decodePiece(message).data;
+/** `announced` is empty if the checksum follows the data. */
+function downloadOf(messages: SnapshotMessages, address: string, announced: string): Download {
+  let checksum = announced;
+  async function* pieces(): AsyncGenerator<Uint8Array, void> {
+    for (;;) {
+      const message = await messages.next(silenceMs);
+      if (message === undefined) break;
+      const { snapshot, data } = decodePiece(message);
+      if (snapshot !== undefined) checksum ||= infoOf(snapshot).checksum;
+      if (data.length > 0) yield data;
+    }
+    if (checksum !== "") return;
+    throw new EngineError("INVALID_RESPONSE", `${address}: the snapshot ended without a checksum`);
   }
+  return { checksum: () => checksum, pieces: pieces(), end: () => messages.cancel() };
 }
 
 /** Reads the messages of a download call with backpressure. */

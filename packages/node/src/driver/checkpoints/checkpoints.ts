@@ -22,8 +22,8 @@ const passesMax = 16;
 
 /**
  * Everything that a node with page files does in the background: checkpoints, the conversion of its
- * directory, the scrub, and the removal of snapshots. Such a node writes a snapshot only for a
- * transfer, a backup or an operator, and does not need it once a checkpoint is as new.
+ * directory, the scrub, and the removal of snapshots. Such a node has a snapshot file only from
+ * the leader or for an operator, and does not need it once a checkpoint is as new.
  */
 export class Checkpoints {
   readonly checkpointer: Checkpointer;

@@ -49,6 +49,8 @@ export class Counters {
   snapshotBytesMade = 0;
   /** Failed snapshot attempts, usually due to a full disk. */
   snapshotsFailed = 0;
+  /** Backups and transfers that were canceled because they took disk space or had stalled. */
+  snapshotsCanceled = 0;
   /** Checkpoints that were saved and that failed, and the bytes written to page files. */
   checkpointsMade = 0;
   checkpointsFailed = 0;

@@ -47,7 +47,7 @@ export class FairShare {
   }
 
   /** Resolves once other work has had its share of time, or after one yield if the node is idle. */
-  async turn(): Promise<void> {
+  async turn(keepsProcess = false): Promise<void> {
     const beganMs = this.#clock.nowMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
     const nowMs = this.#clock.nowMs();
@@ -58,7 +58,7 @@ export class FairShare {
     this.#quietPieces = isQuiet ? this.#quietPieces + 1 : 0;
     const pauseMs = this.#owedMs - (nowMs - this.#markMs);
     if (pauseMs <= 0 || this.#quietPieces >= quietPieces) return;
-    await sleep(this.#clock, pauseMs, { ref: false });
+    await sleep(this.#clock, pauseMs, { ref: keepsProcess });
   }
 }
 

@@ -1,6 +1,4 @@
-import type { Logger } from "@d-engine/core";
 import {
-  type Clock,
   EngineError,
   type InstallSnapshot,
   isEngineError,
@@ -16,13 +14,13 @@ import { isResourceShortage } from "@d-engine/core/internal";
 import type { Spiller } from "../checkpoints/flush-pages.js";
 import type { Counters } from "../metrics/metrics.js";
 import { chunkCount, equalBytes } from "./chunk-window.js";
+import { type ReceiveProgressSetup, receiveProgress } from "./receive-progress.js";
 import { loadSnapshot } from "./state-loader.js";
+import { checkSpaceToReceive, type TransferDisk } from "./transfer-space.js";
 
-export interface IncomingSnapshotSetup {
+export interface IncomingSnapshotSetup extends ReceiveProgressSetup, TransferDisk {
   readonly snapshots: SnapshotStore;
-  readonly clock: Clock;
   readonly crc32: (data: Uint8Array) => number;
-  readonly logger: Logger;
   readonly counters: Counters;
   /** Starts building a replacement state. */
   readonly restore: () => StateRestoration;
@@ -47,6 +45,8 @@ export interface BuiltSnapshot {
   readonly restoration: StateRestoration;
 }
 
+const checkEveryBytes = 2 ** 20;
+
 interface Offer {
   readonly from: NodeId;
   readonly message: InstallSnapshot;
@@ -63,6 +63,7 @@ export class IncomingSnapshot {
   term: Term;
   readonly #setup: IncomingSnapshotSetup;
   readonly #events: IncomingSnapshotEvents;
+  readonly #report: ReturnType<typeof receiveProgress>;
   #writer: SnapshotWriter | undefined;
   #restoration: StateRestoration | undefined;
   #waiting: Offer | undefined;
@@ -80,6 +81,7 @@ export class IncomingSnapshot {
     this.#events = events;
     this.label = start.label;
     this.term = start.term;
+    this.#report = receiveProgress(setup, start.label);
   }
 
   /** Whether all chunks have arrived, so the sender is no longer needed. */
@@ -156,6 +158,9 @@ export class IncomingSnapshot {
     const { counters } = this.#setup;
     const { chunkBytes } = message;
     const writer = this.#writer;
+    const heldBytes = writer?.bytes ?? this.label.bytes;
+    checkSpaceToReceive(this.#setup, this.label, heldBytes);
+    this.#report("received", heldBytes);
     for (const { sequence, crc32, data } of writer === undefined ? [] : message.chunks) {
       const held = writer?.bytes ?? 0;
       const at = sequence * chunkBytes;
@@ -208,7 +213,14 @@ export class IncomingSnapshot {
         const checkWanted = (): void => {
           if (this.#ended) throw new EngineError("CLOSED", "the snapshot is no longer needed");
         };
-        const loading = { file, restoration, spiller, clock, checkWanted };
+        let checkedBytes = 0;
+        const onProgress = (bytes: number): void => {
+          this.#report("loaded", bytes);
+          if (bytes - checkedBytes < checkEveryBytes) return;
+          checkedBytes = bytes;
+          checkSpaceToReceive(this.#setup, label, label.bytes + bytes);
+        };
+        const loading = { file, restoration, spiller, clock, checkWanted, onProgress };
         const configuration = await loadSnapshot(loading);
         checkWanted();
         this.#events.built({ label, configuration, restoration });

@@ -19,7 +19,7 @@ import type { DriverOptions } from "../options.js";
 
 export interface OutgoingSnapshotSetup {
   readonly self: NodeId;
-  readonly snapshots: SnapshotStore;
+  readonly snapshots: Pick<SnapshotStore, "open">;
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;

@@ -14,7 +14,7 @@ import {
 interface SnapshotOrigin {
   readonly authorId: NodeId;
   readonly lastIncluded: LogId;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, "wallMs">;
 }
 
 /** Encodes what precedes the state machine's records in a snapshot or the root of a checkpoint. */

@@ -26,7 +26,8 @@ export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
 
 /**
  * Receives snapshots from the leader, one at a time. If two transfers compete, the later term wins,
- * then the higher index. A fully received snapshot is always installed first, since committed state
+ * then the higher index, then the later offer.
+ * A fully received snapshot is always installed first, since committed state
  * is always safe to install. A transfer of identical bytes resumes where it left off, even from
  * another sender.
  */
@@ -148,5 +149,6 @@ export class SnapshotReceiver {
 
 function beats(message: InstallSnapshot, current: IncomingSnapshot): boolean {
   if (message.term !== current.term) return message.term > current.term;
-  return message.label.lastIncluded.index > current.label.lastIncluded.index;
+  // A leader that has lost or canceled its snapshot may take another one at the same index.
+  return message.label.lastIncluded.index >= current.label.lastIncluded.index;
 }

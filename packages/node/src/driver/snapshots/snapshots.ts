@@ -11,6 +11,7 @@ import {
   type NodeId,
   type RaftNode,
   type Random,
+  type RecoveryProgress,
   type Reply,
   type RequestId,
   type SnapshotFile,
@@ -29,14 +30,17 @@ import type { AppliedConfiguration } from "../membership/applied-configuration.j
 import type { Counters, DriverMetrics } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import type { ResolvedDriverOptions } from "../options.js";
+import { FrozenSnapshot } from "./frozen-snapshot.js";
 import type { BuiltSnapshot } from "./incoming-snapshot.js";
 import { LogBudget } from "./log-budget.js";
 import { type LogKeptFor, LogPurger } from "./log-purger.js";
 import type { Applied } from "./replay-cost.js";
-import { SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
+import { closing, SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 import { SpaceReleaser } from "./space-releaser.js";
+import { TransferSpace } from "./transfer-space.js";
+import { VirtualSnapshot } from "./virtual-snapshot.js";
 
 export interface SnapshotsSetup {
   readonly self: NodeId;
@@ -56,6 +60,7 @@ export interface SnapshotsSetup {
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
+  readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
   readonly logTap?: LogTap | undefined;
   /** The amount of log that recovery applied after the newest snapshot. */
   readonly replayed: Applied;
@@ -77,6 +82,8 @@ interface Parts {
   readonly store: SnapshotStore;
   readonly budget: LogBudget;
   readonly maker: SnapshotMaker;
+  readonly virtual: VirtualSnapshot | undefined;
+  readonly freeze: () => FrozenSnapshot;
   readonly purger: LogPurger;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
@@ -89,6 +96,7 @@ interface Parts {
  * storage or state machine does not support snapshots, the log is never purged or limited.
  */
 export class Snapshots {
+  readonly space: TransferSpace;
   readonly #setup: SnapshotsSetup;
   readonly #parts: Parts | undefined;
   #nextCheckMs = 0;
@@ -101,6 +109,9 @@ export class Snapshots {
   constructor(setup: SnapshotsSetup) {
     this.#setup = setup;
     const { snapshots: store, stateMachine } = setup;
+    const state = setup.pages && stateMachine.paged;
+    const pages = state && setup.pages;
+    this.space = new TransferSpace({ ...setup, pages, state });
     if (store === undefined || !isSource(stateMachine)) return;
     const { options, clock, electionTimeoutMs: answerTimeoutMs } = setup;
     const perSecond = options.snapshotBytesPerSecond || Number.POSITIVE_INFINITY;
@@ -109,16 +120,25 @@ export class Snapshots {
       { perSecond, capacity: perSecond / 4, initial: 0 },
       clock.nowMs(),
     );
-    const state = setup.pages && stateMachine.paged;
-    const pages = state && setup.pages;
     const budget = new LogBudget({ ...setup, snapshots: store, pages }, setup.replayed);
     const shared = { ...setup, snapshots: store, budget, authorId: setup.self };
     const checkpoints =
       pages && new Checkpoints({ ...shared, pages, state, onDurable: () => this.#checkpointed() });
     state?.onFailure(setup.failed);
-    const maker = new SnapshotMaker({ ...shared, stateMachine, onMade: () => this.#made() });
-    const snapshotToSend = () => this.#snapshotToSend();
-    const sender = new SnapshotSender({ ...shared, bucket, answerTimeoutMs, snapshotToSend });
+    const making = { ...shared, stateMachine, space: this.space, onMade: () => this.#made() };
+    const maker = new SnapshotMaker(making);
+    const { newHash } = store;
+    const virtual = pages && newHash && new VirtualSnapshot({ ...making, newHash });
+    const freeze = () => new FrozenSnapshot(making);
+    const sender = new SnapshotSender({
+      ...shared,
+      bucket,
+      answerTimeoutMs,
+      snapshotToSend: () => this.#snapshotToSend(),
+      snapshots: {
+        open: (at) => (at === virtual?.label?.lastIncluded ? virtual.open() : store.open(at)),
+      },
+    });
     const purger = new LogPurger({
       ...shared,
       savedIndex: () => (this.#paged?.index ?? store.newest?.lastIncluded.index ?? 0) as LogIndex,
@@ -128,12 +148,14 @@ export class Snapshots {
     });
     const receiver = new SnapshotReceiver({
       ...shared,
+      state,
       restore: () => stateMachine.restore(),
       spiller: pages && new Spiller(pages, state, true),
       install: (built) => this.#install(built),
     });
     const releaser = new SpaceReleaser({ ...shared, maker, purger, checkpoints });
-    this.#parts = { store, budget, maker, purger, sender, receiver, releaser, checkpoints };
+    const transfers = { virtual, freeze, sender, receiver };
+    this.#parts = { store, budget, maker, purger, ...transfers, releaser, checkpoints };
   }
 
   /** Whether applying must wait for a checkpoint. */
@@ -183,6 +205,7 @@ export class Snapshots {
     if (this.#parts === undefined) throw unsupported();
     this.#paged?.snapshotUsed();
     const label = await this.#parts.maker.save();
+    this.#parts.virtual?.drop();
     this.#savedIndex = Math.max(this.#savedIndex, label.lastIncluded.index);
     const paged = this.#paged;
     if (paged === undefined || paged.index >= label.lastIncluded.index) return label;
@@ -193,21 +216,28 @@ export class Snapshots {
 
   /** See `SpaceReleaser.release`. */
   releaseSpace(): Promise<LogKeptFor | undefined> {
+    this.#parts?.virtual?.drop();
     return this.#parts?.releaser.release() ?? Promise.reject(unsupported());
   }
 
+  /** Freezes everything applied so far. The caller must release the result. */
+  freeze(): FrozenSnapshot {
+    if (this.#parts === undefined) throw unsupported();
+    return this.#parts.freeze();
+  }
+
   /**
-   * Opens a snapshot that the log continues and that is as new as the last saved one, taking one if
-   * there is none. The caller must close it.
+   * Opens a snapshot that the log continues, for another member. The caller must close it.
    */
   async open(): Promise<SnapshotFile> {
     if (this.#parts === undefined) throw unsupported();
-    const { store, maker } = this.#parts;
+    const { store, maker, virtual } = this.#parts;
     for (let attempt = 1; ; attempt++) {
       this.#paged?.snapshotUsed();
       // An open snapshot is not removed, so it may outlast a newer one.
       const current = this.#current;
       const isFresh = current !== undefined && current.lastIncluded.index >= this.#savedIndex;
+      if (!isFresh && this.#paged && virtual) return await virtual.open();
       const { lastIncluded } = isFresh ? current : await maker.save();
       try {
         return await store.open(lastIncluded);
@@ -254,18 +284,22 @@ export class Snapshots {
     const label = this.#current;
     const paged = this.#paged;
     if (paged === undefined) return label;
+    const { virtual, maker } = this.#parts!;
+    if (virtual?.label !== undefined) return virtual.label;
     if (label !== undefined) paged.snapshotUsed();
-    else this.#parts?.maker.begin();
+    else (virtual ?? maker).begin();
     return label ?? "making";
   }
 
   /** The last index of the oldest snapshot whose receiver will need the entries after it. */
   #hold(): LogIndex | undefined {
-    const { sender, maker } = this.#parts!;
+    const { sender, maker, virtual } = this.#parts!;
     const paged = this.#isAlone ? undefined : this.#paged;
-    const holds = [sender.hold, paged && maker.index, paged?.snapshotInUse, this.#repairHold];
+    const holds = [sender.hold, paged && maker.index, paged && virtual?.hold, paged?.snapshotInUse];
+    holds.push(this.#repairHold as LogIndex | undefined);
     const oldest = Math.min(...holds.map((index) => index ?? Number.POSITIVE_INFINITY));
-    return Number.isFinite(oldest) ? (oldest as LogIndex) : undefined;
+    // The log of a stalled transfer must not fill the disk either.
+    return Number.isFinite(oldest) && this.space.spareBytes >= 0 ? (oldest as LogIndex) : undefined;
   }
 
   /** A log that reaches back to a snapshot or to its start lets a repair rebuild damaged pages. */
@@ -283,6 +317,7 @@ export class Snapshots {
   }
 
   #checkpointed(): void {
+    this.space.check();
     this.#checkLog();
     this.#paged?.removeSnapshots();
   }
@@ -304,6 +339,8 @@ export class Snapshots {
     this.#maintained?.budget.measure();
     if (this.#paged === undefined) this.#maintained?.maker.check();
     else if (this.#parts?.sender.hold !== undefined || this.#saving > 0) this.#paged.snapshotUsed();
+    this.space.tick();
+    this.#parts?.virtual?.tick();
     this.#parts?.checkpoints?.tick();
     this.#checkLog();
   }
@@ -343,9 +380,10 @@ export class Snapshots {
 
   /** Aborts all snapshot work and resolves once no file is in use. */
   async close(isClean: boolean): Promise<void> {
-    const { maker, sender, receiver, purger, releaser, checkpoints } = this.#parts ?? {};
+    const { maker, virtual, sender, receiver, purger, releaser, checkpoints } = this.#parts ?? {};
     const all = [maker?.close(), sender?.close(), receiver?.close(), purger?.close()];
-    await Promise.all([...all, releaser?.close(), checkpoints?.close(isClean)]);
+    this.space.close(closing());
+    await Promise.all([...all, virtual?.close(), releaser?.close(), checkpoints?.close(isClean)]);
   }
 
   /** Runs synchronously after the core accepts the snapshot, so no entry is applied in between. */
