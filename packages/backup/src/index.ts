@@ -20,6 +20,7 @@ export {
   type ReadBackupOptions,
   unchangedSnapshot,
   verifyBackup,
+  verifyPlainBackup,
   verifySource,
 } from "./format/backup-file.js";
 export { BackupKey } from "./format/backup-key.js";

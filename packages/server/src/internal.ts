@@ -36,9 +36,10 @@ export {
 } from "@d-engine/storage/internal";
 export { isUsableBcrypt } from "./auth/bcrypt.js";
 export { Callers } from "./auth/callers.js";
-export { restoreSource } from "./backups/restore-directory.js";
+export { restoreFile, restoreSource } from "./backups/restore-directory.js";
 export { restoreForeignState } from "./backups/restore-foreign-state.js";
 export { restoreLatestInto } from "./backups/restore-latest.js";
+export { counting, type OnRestoreProgress } from "./backups/restore-progress.js";
 export { backupLogger } from "./backups/start-backups.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";

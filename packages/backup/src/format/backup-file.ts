@@ -71,9 +71,22 @@ export async function verifyBackup(path: string, given?: ReadBackupOptions): Pro
   checkVerifyBackup({ path, options });
   const source = await encryptedSource(path, options?.backupKey);
   if (source !== undefined) return await verifySource(source);
+  return await verifyPlainBackup(path);
+}
+
+/** Like `verifyBackup`, for a file that is not encrypted. `onBytes` receives the progress. */
+export async function verifyPlainBackup(
+  path: string,
+  onBytes?: (done: number, total: number) => void,
+): Promise<BackupFile> {
   const { bytes, digest } = await readSeal(path);
   const hash = createHash("sha256");
-  for await (const piece of backupPieces(path, bytes)) hash.update(piece);
+  let done = 0;
+  for await (const piece of backupPieces(path, bytes)) {
+    hash.update(piece);
+    done += piece.length;
+    onBytes?.(done, bytes);
+  }
   const found = hash.digest();
   if (Buffer.compare(found, digest) !== 0) {
     corrupt(

@@ -7,6 +7,7 @@ import {
   planRestore,
   pointText,
   type RestoreLimit,
+  verifyPlainBackup,
   verifySource,
   writeNewFile,
 } from "@d-engine/backup";
@@ -18,14 +19,20 @@ import {
   isClusterPattern,
   ownNodeId,
   type RestoreDirectoryOptions,
-  restoreDirectory,
   type SnapshotSummary,
   verifyBackup,
 } from "@d-engine/server";
-import { restoreLatestInto, restoreSource } from "@d-engine/server/internal";
+import {
+  counting,
+  type OnRestoreProgress,
+  restoreFile,
+  restoreLatestInto,
+  restoreSource,
+} from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { isEtcdFile } from "./etcd/is-etcd-file.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
+import { progressPrinter } from "./progress.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
 import { reportError } from "./report-error.js";
 import {
@@ -55,8 +62,12 @@ export async function saveBackup(
   io: CliIo,
 ): Promise<ExitCode> {
   const { consistency } = options;
+  const print = progressPrinter(io);
+  const saved = (done: number) => print({ step: "saving the backup", done });
+  const verify = (path: string) =>
+    verifyPlainBackup(path, (done, total) => print({ step: "verifying the backup", done, total }));
   const { bytes, checksum } = await withAdmin(options, (admin) =>
-    writeNewFile(file, admin.downloadSnapshot({ consistency }), verifyBackup),
+    writeNewFile(file, counting(admin.downloadSnapshot({ consistency }), saved), verify),
   );
   const facts = { file, bytes, checksum };
   const size = shown(bytes + BACKUP_SEAL_BYTES);
@@ -90,7 +101,7 @@ export async function restore(
   const found = await findBackups(given, options, io);
   let restored: Awaited<ReturnType<typeof restoreFound>>;
   try {
-    restored = await restoreFound(found, member, options);
+    restored = await restoreFound(found, member, options, progressPrinter(io));
   } catch (error) {
     if (!(error instanceof NoBackupError)) throw error;
     reportError(error, io, { json, effect: "reads" });
@@ -133,18 +144,24 @@ async function restoreFound(
   found: NamedBackups,
   member: Omit<RestoreDirectoryOptions, "file">,
   { until, skipDamaged }: RestoreCommandOptions,
+  report: OnRestoreProgress,
 ) {
   if (found.kind === "latest") {
-    const restored = await restoreLatestInto(member, { ...found.latest, until, skipDamaged });
+    const restored = await restoreLatestInto(member, {
+      ...found.latest,
+      until,
+      skipDamaged,
+      report,
+    });
     const { revision, atMs, pieces } = restored;
     return { ...restored, point: { revision, atMs, pieces } };
   }
   refuseLimit({ until });
   if (found.kind === "stored") {
-    const restored = await restoreSource(found.source, member);
+    const restored = await restoreSource(found.source, member, report);
     return { ...restored, backup: found.source.name, point: undefined };
   }
-  const restored = await restoreDirectory({ ...member, file: found.file });
+  const restored = await restoreFile({ ...member, file: found.file }, report);
   return { ...restored, backup: undefined, point: undefined };
 }
 

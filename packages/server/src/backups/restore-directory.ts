@@ -10,7 +10,7 @@ import {
   restoredPieces,
   restoredRevision,
   unchangedSnapshot,
-  verifyBackup,
+  verifyPlainBackup,
   verifySource,
 } from "@d-engine/backup";
 import { declareCall, isAnything, isOptions, isText } from "@d-engine/client/internal";
@@ -26,9 +26,10 @@ import {
   type Term,
 } from "@d-engine/core";
 import type { StoreOrigin } from "@d-engine/core/internal";
-import { KvBackupTransform } from "@d-engine/kv";
+import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
 import type { KvBackupTransformOptions } from "@d-engine/kv/internal";
-import { levelRecords, RESTORED_CLUSTER_LEVEL } from "@d-engine/node/internal";
+import { SystemStateMachine } from "@d-engine/node";
+import { levelRecords, RESTORED_CLUSTER_LEVEL, storeAsCheckpoint } from "@d-engine/node/internal";
 import {
   type FileStorageTuning,
   fillDataDirectory,
@@ -41,6 +42,14 @@ import {
   parseInitialCluster,
 } from "../bootstrap/initial-cluster.js";
 import { ownNodeId } from "../bootstrap/own-member.js";
+import { DiskSpace } from "../observability/disk-space.js";
+import { diskQuota, pageSizes, QUOTA_DEFAULTS } from "../settings/store-quota.js";
+import {
+  counting,
+  type OnRestoreProgress,
+  RESTORE_STEPS,
+  reportedAsWritten,
+} from "./restore-progress.js";
 
 /** Options for `restoreDirectory`. */
 export interface RestoreDirectoryOptions extends ReadBackupOptions {
@@ -103,14 +112,25 @@ export async function restoreDirectory(
   options: RestoreDirectoryOptions,
 ): Promise<RestoredDirectory> {
   checkRestoreDirectory({ file: options?.file, dataDir: options?.dataDir, options });
+  return await restoreFile(options);
+}
+
+/** Implements `restoreDirectory`. */
+export async function restoreFile(
+  options: RestoreDirectoryOptions,
+  report?: OnRestoreProgress,
+): Promise<RestoredDirectory> {
   const { file } = options;
   const source = await encryptedSource(file, options.backupKey);
-  if (source !== undefined) return await restoreSource(source, options);
+  if (source !== undefined) return await restoreSource(source, options, report);
   const dataDir = resolve(options.dataDir);
-  const { bytes, checksum } = await verifyBackup(file);
+  const { bytes, checksum } = await verifyPlainBackup(file, (done, total) =>
+    report?.({ step: RESTORE_STEPS.backup, done, total }),
+  );
   let restored = { identity: identityOf(options, checksum, originFromName(file)), droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
-    restored = await restoreInto(made, restored.identity, () => backupPieces(file, bytes));
+    const pieces = () => reportedAsWritten(backupPieces(file, bytes), bytes, report);
+    restored = await restoreInto(made, restored.identity, pieces);
   });
   return { ...restored, checksum, dataDir };
 }
@@ -122,14 +142,18 @@ export async function restoreDirectory(
 export async function restoreSource(
   source: BackupSource,
   options: Omit<RestoreDirectoryOptions, "file">,
+  report?: OnRestoreProgress,
 ): Promise<RestoredDirectory> {
   const dataDir = resolve(options.dataDir);
   // Bad members and an occupied directory are refused before anything is downloaded.
   let restored = { identity: identityOf(options, ""), checksum: "", dataDir, droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
-    const { checksum } = await verifySource(source);
+    const read = () =>
+      counting(source.read(), (done) => report?.({ step: RESTORE_STEPS.backup, done }));
+    const { checksum, bytes } = await verifySource({ name: source.name, read });
     const identity = identityOf(options, checksum, originFromName(source.name));
-    const written = await restoreInto(made, identity, () => unchangedSnapshot(source, checksum));
+    const pieces = () => reportedAsWritten(unchangedSnapshot(source, checksum), bytes, report);
+    const written = await restoreInto(made, identity, pieces);
     restored = { ...written, checksum, dataDir };
   });
   return restored;
@@ -203,7 +227,18 @@ export async function makeFilled(
     usesPages: true,
   });
   try {
-    await fill(storage, lastIncluded, snapshot);
+    // On a small disk, the node can clean only small page files.
+    const quota = diskQuota(QUOTA_DEFAULTS, new DiskSpace(dataDir, nodeClock.nowMs));
+    const store = new KvStateMachine({}, pageSizes(QUOTA_DEFAULTS, quota));
+    await storeAsCheckpoint(snapshot, {
+      pages: storage.pages!,
+      stateMachine: new SystemStateMachine(store),
+      lastIncluded,
+      authorId: identity.nodeId,
+      clock: nodeClock,
+    });
+    // Persist the snapshot's term, so that no member votes or campaigns in an earlier one.
+    await persistTerm(storage, lastIncluded.term);
   } finally {
     await storage.close();
   }
@@ -253,23 +288,6 @@ function checkedNodeId(id: number): NodeId {
   } catch (cause) {
     throw new EngineError("INVALID_REQUEST", (cause as Error).message, { cause });
   }
-}
-
-async function fill(
-  storage: OpenedStorage,
-  lastIncluded: LogId,
-  snapshot: AsyncIterable<Uint8Array>,
-): Promise<void> {
-  const writer = await storage.snapshots!.create(lastIncluded);
-  try {
-    for await (const piece of snapshot) await writer.write(piece);
-    await writer.commit();
-  } catch (error) {
-    await writer.abort();
-    throw error;
-  }
-  // Persist the snapshot's term, so that no member votes or campaigns in an earlier one.
-  await persistTerm(storage, lastIncluded.term);
 }
 
 function persistTerm({ log }: OpenedStorage, term: Term): Promise<void> {

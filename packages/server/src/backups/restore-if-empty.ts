@@ -12,6 +12,7 @@ import {
 } from "@d-engine/storage/internal";
 import type { ResolvedSettings } from "../options.js";
 import { restoreLatest } from "./restore-latest.js";
+import { loggedProgress } from "./restore-progress.js";
 
 /**
  * Fills a directory without data from the latest backup, if the target has one. It holds the
@@ -40,6 +41,7 @@ export async function restoreIfEmpty(
     key: new BackupKey(backups.backupKey),
     needsEncrypted: true,
     clock: nodeClock,
+    report: loggedProgress(logger, nodeClock),
     warn: (message: string) => logger.warn(message),
   };
   const member = { nodeId, initialCluster };

@@ -4,6 +4,9 @@ import type { NodeIdentity } from "@d-engine/core";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
 import { SCRATCH_NAME } from "@d-engine/storage/internal";
 import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.js";
+import { type OnRestoreProgress, reportedAsWritten, reportingTarget } from "./restore-progress.js";
+
+type ReportedOptions = LatestOptions & { readonly report?: OnRestoreProgress | undefined };
 
 export interface RestoredLatest {
   readonly identity: NodeIdentity;
@@ -20,7 +23,7 @@ export interface RestoredLatest {
 /** Like `restoreDirectory`, for the latest state in a target. Rejects like `loadLatest` too. */
 export async function restoreLatestInto(
   member: Omit<RestoreDirectoryOptions, "file">,
-  options: LatestOptions,
+  options: ReportedOptions,
 ): Promise<RestoredLatest & { readonly dataDir: string }> {
   const dataDir = resolve(member.dataDir);
   // Bad members and an occupied directory are refused before anything is downloaded.
@@ -36,13 +39,18 @@ export async function restoreLatestInto(
 export function restoreLatest(
   dataDir: string,
   member: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
-  options: LatestOptions,
+  options: ReportedOptions,
   tuning: FileStorageTuning = {},
 ): Promise<RestoredLatest> {
   return withScratchPages(`${dataDir}/${SCRATCH_NAME}`, async (scratch) => {
-    const { backup, state, origin } = await loadLatest(options, scratch);
+    const { report } = options;
+    let isLoaded = false;
+    const target = reportingTarget(options.target, (progress) => isLoaded || report?.(progress));
+    const { backup, state, origin } = await loadLatest({ ...options, target }, scratch);
+    isLoaded = true;
     const identity = identityOf(member, state.checksum, origin);
-    const snapshot = () => state.snapshot(identity.bootstrap);
+    const snapshot = () =>
+      reportedAsWritten(state.snapshot(identity.bootstrap), backup.bytes, report);
     const droppedKeys = await makeRestored(dataDir, identity, snapshot, tuning);
     const { pieces, revision, atMs } = state;
     return {

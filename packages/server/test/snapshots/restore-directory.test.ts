@@ -27,6 +27,7 @@ import {
   restoreDirectory,
 } from "../../src/backups/restore-directory.js";
 import { thisHost } from "../../src/bootstrap/own-member.js";
+import { withNode } from "../repair/offline-node.js";
 import { smallDisk } from "../small-disk.js";
 
 const initialCluster = { 1: "a:1", 2: "b:1", 3: "c:1" };
@@ -114,6 +115,11 @@ describe("inspectSnapshot on a backup", () => {
   });
 });
 
+/** Starts a member without its peers, and returns its state as a snapshot. */
+function stateIn(dataDir: string): Promise<Buffer> {
+  return withNode(dataDir, ({ driver }) => buffer(Readable.from(driver.freezeSnapshot().pieces())));
+}
+
 describe("restoreDirectory", () => {
   it("creates a member's directory with a new cluster id and a raised revision", async () => {
     const dataDir = join(folder, "data");
@@ -131,12 +137,11 @@ describe("restoreDirectory", () => {
       base: { term: 3, index: 41 },
       last: { term: 3, index: 41 },
     });
-    const made = await storage.snapshots!.open(storage.snapshots!.newest!.lastIncluded);
-    const summary = await inspectSnapshot(made.pieces(1000));
+    expect(storage.snapshots?.newest).toBeUndefined();
+    await storage.close();
+    const summary = await inspectSnapshot([await stateIn(dataDir)]);
     expect(summary.store).toMatchObject({ revision: 10 + RESTORED_REVISION_GAP, keys: 10 });
     expect(summary.configuration?.members.map(({ id }) => id)).toEqual([1, 2, 3]);
-    await made.close();
-    await storage.close();
   });
 
   it("records an origin, and gives all members the same state at different times", async () => {
@@ -148,18 +153,12 @@ describe("restoreDirectory", () => {
         firstRevision: 10 + RESTORED_REVISION_GAP,
         provisionalRevision: 10 + RESTORED_REVISION_GAP,
       });
-      const storage = await nodeFileStorage(dataDir).open({ createIdentity: () => identity });
-      const made = await storage.snapshots!.open(storage.snapshots!.newest!.lastIncluded);
-      const bytes = await buffer(Readable.from(made.pieces(1e6)));
-      await made.close();
-      await storage.close();
-      return bytes;
+      return new SnapshotDecoder().push(await stateIn(dataDir));
     };
     const first = await restore(1);
     expect(await restore(2)).toEqual(first);
     // An older version must refuse the directory, because it cannot apply the leader's raise.
-    const records = new SnapshotDecoder().push(first);
-    expect(readSystemRecord(records[1]!)).toEqual({ kind: "level", level: 10 });
+    expect(readSystemRecord(first[1]!)).toEqual({ kind: "level", level: 10 });
   });
 
   it("gives members another cluster id than older versions, whose state differs", () => {
@@ -232,7 +231,7 @@ describe("restoreDirectory", () => {
       "lock",
       "log",
       "lost+found",
-      "snapshots",
+      "pages",
     ]);
     await expect(restoreDirectory({ file, dataDir, initialCluster })).rejects.toThrow(
       /is not empty; restore a backup into a new or empty directory/,

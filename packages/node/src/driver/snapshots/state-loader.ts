@@ -6,6 +6,7 @@ import {
   type MembershipConfiguration,
   SNAPSHOT_NAMESPACE,
   type SnapshotFile,
+  type SnapshotLabel,
   type SnapshotRecord,
   type StateRestoration,
 } from "@d-engine/core";
@@ -13,7 +14,9 @@ import type { Spiller } from "../checkpoints/flush-pages.js";
 import { Pacer } from "./pacer.js";
 
 export interface LoadSetup {
-  readonly file: SnapshotFile;
+  readonly file: Pick<SnapshotFile, "pieces"> & {
+    readonly label: Pick<SnapshotLabel, "lastIncluded">;
+  };
   /** Receives the records. If `undefined`, only the configuration is read. */
   readonly restoration: StateRestoration | undefined;
   readonly spiller?: Spiller | undefined;
