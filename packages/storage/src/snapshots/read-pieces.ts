@@ -24,10 +24,14 @@ export async function* readPieces(
   bytes: number,
   pieceBytes: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  const readBytes = pieceBytes * piecesPerRead;
   for (let position = 0; position < bytes; ) {
-    const piece = await readFully(file, position, Math.min(pieceBytes, bytes - position));
-    if (piece.length === 0) return;
-    position += piece.length;
-    yield piece;
+    const read = await readFully(file, position, Math.min(readBytes, bytes - position));
+    if (read.length === 0) return;
+    position += read.length;
+    for (let at = 0; at < read.length; at += pieceBytes) yield read.subarray(at, at + pieceBytes);
   }
 }
+
+/** Each read is a round trip to a thread, which costs more than decoding a piece. */
+const piecesPerRead = 4;

@@ -13,6 +13,7 @@ export class FairShare {
   readonly #clock: Clock;
   readonly #activity: () => number;
   readonly #urgency: () => number;
+  readonly #kind: (typeof kinds)[keyof typeof kinds];
   #seenActivity: number;
   #markMs: number;
   /** Time still owed to other work before the next piece. */
@@ -25,7 +26,13 @@ export class FairShare {
    * factor by which the background work is overdue. The share left to other work is divided by that
    * factor, down to an equal split.
    */
-  constructor(clock: Clock, activity: () => number, urgency: () => number) {
+  constructor(
+    clock: Clock,
+    activity: () => number,
+    urgency: () => number,
+    kind: keyof typeof kinds = "maintenance",
+  ) {
+    this.#kind = kinds[kind];
     this.#clock = clock;
     this.#activity = activity;
     this.#urgency = urgency;
@@ -47,7 +54,8 @@ export class FairShare {
   }
 
   /** Resolves once other work has had its share of time, or after one yield if the node is idle. */
-  async turn(keepsProcess = false): Promise<void> {
+  async turn(): Promise<void> {
+    const { idleTurnMs, quietPieces, ref } = this.#kind;
     const beganMs = this.#clock.nowMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
     const nowMs = this.#clock.nowMs();
@@ -58,7 +66,7 @@ export class FairShare {
     this.#quietPieces = isQuiet ? this.#quietPieces + 1 : 0;
     const pauseMs = this.#owedMs - (nowMs - this.#markMs);
     if (pauseMs <= 0 || this.#quietPieces >= quietPieces) return;
-    await sleep(this.#clock, pauseMs, { ref: keepsProcess });
+    await sleep(this.#clock, pauseMs, { ref });
   }
 }
 
@@ -71,9 +79,16 @@ export class FairShare {
 const othersPart = 3;
 /** Caps the pause, so that a single slow piece of work does not cause a long one. */
 const pauseMaxMs = 100;
-/** A yield shorter than this means the event loop is idle. Idle yields take microseconds. */
-const idleTurnMs = 0.1;
 /**
- * The node counts as idle after this many pieces without a request: about 250 ms, including pauses.
+ * A yield shorter than `idleTurnMs` means that the event loop is idle. The node counts as idle after
+ * `quietPieces` pieces without a request.
  */
-const quietPieces = 40;
+const kinds = {
+  /** Idle yields take microseconds, and 40 pieces about 250 ms, including pauses. */
+  maintenance: { idleTurnMs: 0.1, quietPieces: 40, ref: false },
+  /**
+   * A transfer pins files while it lasts, so a few requests a second must not slow it down. Its own
+   * I/O lengthens the yields, and nothing else may keep its reader's process alive.
+   */
+  transfer: { idleTurnMs: 0.5, quietPieces: 2, ref: true },
+};

@@ -124,12 +124,12 @@ export class FrozenSnapshot {
     // A large snapshot must also keep pace with the log, which would otherwise reach its limit.
     const lagBytes = () => budget.lagBytes(mark, position - start.position);
     const urgency = () => (lagBytes() > 0 ? Number.POSITIVE_INFINITY : budget.excess);
-    const share = new FairShare(clock, () => stateMachine.lastApplied, urgency);
-    const isTransfer = space !== undefined;
+    const kind = space === undefined ? "maintenance" : "transfer";
+    const share = new FairShare(clock, () => stateMachine.lastApplied, urgency, kind);
     for (;;) {
       this.#checkHeld();
       share.begin();
-      const extraBytes = Math.max(lagBytes(), isTransfer ? transferExtraBytes : 0);
+      const extraBytes = Math.max(lagBytes(), kind === "transfer" ? transferExtraBytes : 0);
       const { bytes, records, isLast } = encodeStep(state, extraBytes);
       if (records === 0) return;
       countWork("making a snapshot", records + bytes.length / 1024);
@@ -139,8 +139,7 @@ export class FrozenSnapshot {
       share.end();
       yield bytes.subarray(skipped);
       if (isLast) return;
-      // Nothing else may keep the process of a transfer's reader alive.
-      await share.turn(isTransfer);
+      await share.turn();
     }
   }
 
