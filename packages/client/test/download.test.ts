@@ -68,6 +68,25 @@ describe("a snapshot download", () => {
     expect(Buffer.concat(taken.slice(0, -1)).equals(file)).toBe(true);
   });
 
+  it.each([
+    { name: "right", of: pieces[0], code: undefined },
+    { name: "wrong", of: pieces[1], code: "DATA_CORRUPTION" },
+    { name: "missing", of: undefined, code: "INVALID_RESPONSE" },
+  ])("checks a checksum after the data that is $name", async ({ of, code }) => {
+    answer = (call) => {
+      const lastIncluded = { term: 1n, index: 9n };
+      const checksum = of && createHash("sha256").update(of).digest();
+      call.write(pieceOf({ snapshot: { lastIncluded } }));
+      call.write(pieceOf({ data: pieces[0] as Buffer }));
+      if (checksum) call.write(pieceOf({ snapshot: { lastIncluded, checksum } }));
+      call.end();
+    };
+    const download = client.downloadSnapshot()[Symbol.asyncIterator]();
+    await download.next();
+    const seal = await download.next().catch((error: unknown) => error);
+    expect(seal).toMatchObject(code === undefined ? { done: false } : { code });
+  });
+
   it("fails instead of ending normally when the node aborts it", async () => {
     answer = (call) => {
       begin(call);

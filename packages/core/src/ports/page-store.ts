@@ -90,7 +90,14 @@ export interface PagedState extends ChangedPages {
   /** About how many stored bytes the state has stopped using since the last flush. */
   readonly freedBytes: number;
   /** The space that is kept free for deletes, and whether the disk is down to it. */
-  readonly disk: { readonly reserveBytes: number; readonly isFull: boolean } | undefined;
+  readonly disk:
+    | {
+        readonly reserveBytes: number;
+        readonly isFull: boolean;
+        /** Measures the space that the reserve is a part of. Blocks that only root may use are not. */
+        freeBytes?(): number | undefined;
+      }
+    | undefined;
   /** Figures for metrics. The state's files have `fileBytes`, of which `liveBytes` are in use. */
   readonly counts: {
     readonly cachedBytes: number;

@@ -94,6 +94,11 @@ export class DiskReserve {
     this.#allowance = 0;
   }
 
+  /** Measures the free space as `measure` does, but changes nothing. */
+  freeBytes(): number | undefined {
+    return this.#read()?.freeBytes;
+  }
+
   measure(): void {
     this.update(this.#read());
   }

@@ -50,8 +50,8 @@ export function reportingTarget(target: BackupTarget, report: OnRestoreProgress)
     write: (...args) => target.write(...args),
     remove: (name) => target.remove(name),
     removeUnfinished: (isOurs) => target.removeUnfinished(isOurs),
-    async list() {
-      const entries = await target.list();
+    async list(after) {
+      const entries = await target.list(after);
       for (const { name, bytes } of entries) sizes.set(name, bytes);
       return entries;
     },

@@ -43,7 +43,7 @@ export async function pullFirstSnapshot(options: FirstSnapshotOptions): Promise<
   const { clusterId, nodeId, instanceId }: NodeIdentity = storage.identity;
   const identity = { clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL };
   const onChunk = ({ label, bytes: done }: PullProgress): void => {
-    checkSpaceToReceive({ pages: storage.pages, state }, label, done);
+    checkSpaceToReceive({ state }, label, done);
     onProgress?.({ phase: "snapshot", done, total: label.bytes, unit: "bytes", isReceiving: true });
   };
   try {

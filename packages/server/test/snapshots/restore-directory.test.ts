@@ -25,6 +25,7 @@ import {
   derivedIdentity,
   identityOf,
   restoreDirectory,
+  restoreFile,
 } from "../../src/backups/restore-directory.js";
 import { thisHost } from "../../src/bootstrap/own-member.js";
 import { withNode } from "../repair/offline-node.js";
@@ -159,6 +160,14 @@ describe("restoreDirectory", () => {
     expect(await restore(2)).toEqual(first);
     // An older version must refuse the directory, because it cannot apply the leader's raise.
     expect(readSystemRecord(first[1]!)).toEqual({ kind: "level", level: 10 });
+  });
+
+  it("reports each step up to the size of the backup", async () => {
+    const steps = new Map<string, number>();
+    await restoreFile({ file, dataDir: join(folder, "data") }, ({ step, done, total }) =>
+      steps.set(step, done / total!),
+    );
+    expect([...steps].flat()).toEqual(["reading the backup", 1, "writing the data directory", 1]);
   });
 
   it("gives members another cluster id than older versions, whose state differs", () => {

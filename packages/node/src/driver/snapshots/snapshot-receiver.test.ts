@@ -101,6 +101,14 @@ describe("SnapshotReceiver", () => {
     expect([kept(), snapshots.handles]).toEqual([wins, 0]);
   });
 
+  it("switches to other bytes for the same index", async () => {
+    const { take, snapshots } = newReceiver();
+    const first = firstChunk(1, 10);
+    const second = { ...first, label: { ...first.label, checksum: new Uint8Array(32) } };
+    for (const message of [first, second, second]) await take(message);
+    expect(snapshots.disk.partial?.label).toEqual(second.label);
+  });
+
   it("discards a transfer once the log has caught up with it", async () => {
     const { clock, node, receiver, take, kept, snapshots } = newReceiver();
     await take(firstChunk(1, 10));

@@ -2,13 +2,13 @@ import { EngineError, type Logger, type LogStore, type SnapshotLabel } from "@d-
 import type { PagedState, PageStore } from "@d-engine/core/internal";
 import type { Counters } from "../metrics/metrics.js";
 
-/** A node's disk. Without pages or a reserve, there is no limit. */
+/** A node's disk. Without a reserve, there is no limit. */
 export interface TransferDisk {
-  readonly pages?: Pick<PageStore, "bytes" | "freeBytes"> | undefined;
   readonly state?: Pick<PagedState, "disk" | "counts"> | undefined;
 }
 
 export interface TransferSpaceSetup extends TransferDisk {
+  readonly pages: Pick<PageStore, "bytes"> | undefined;
   readonly log: Pick<LogStore, "bytes">;
   readonly logger: Logger;
   readonly counters: Pick<Counters, "snapshotsCanceled">;
@@ -118,8 +118,8 @@ export class TransferSpace {
 
   /** The space that is free or holds the store, so that the node's own writes do not change it. */
   get #availableBytes(): number {
-    const { pages, log } = this.#setup;
-    return (pages?.freeBytes() ?? 0) + (pages?.bytes ?? 0) + log.bytes;
+    const { state, pages, log } = this.#setup;
+    return (state?.disk?.freeBytes?.() ?? 0) + (pages?.bytes ?? 0) + log.bytes;
   }
 
   #cancel(transfer: Transfer, code: "DISK_FULL" | "COMPACTED", why: string): void {
@@ -152,9 +152,9 @@ export function checkSpaceToReceive(
   );
 }
 
-function headroomBytes({ pages, state }: TransferDisk): number {
+function headroomBytes({ state }: TransferDisk): number {
   const disk = state?.disk;
-  return ((disk && pages?.freeBytes()) ?? Number.POSITIVE_INFINITY) - (disk?.reserveBytes ?? 0);
+  return (disk?.freeBytes?.() ?? Number.POSITIVE_INFINITY) - (disk?.reserveBytes ?? 0);
 }
 
 function mib(bytes: number): string {
