@@ -47,7 +47,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   pages_damaged: "above 0: [repair the data](troubleshooting.md#damaged-data)",
   page_reads_total: "rises with every call: the keys in use do not fit in `cache_bytes`",
   page_live_bytes: "below a third of `page_file_bytes` for long: a download or backup is stuck",
-  snapshots_total: "`failed` grows: see the log; usually the disk is full",
+  snapshots_total: "`failed` or `canceled` grows: see the log; usually the disk is full",
   snapshot_sent_bytes_total: "rises often: followers fall behind the retained log",
   revision: "differs between nodes for a long time",
   oldest_revision: "reads and watches of earlier revisions fail with `COMPACTED`",

@@ -29,6 +29,7 @@ import { rescueMutations } from "./rescue-mutations.js";
 import { restoreMutations } from "./restore-mutations.js";
 import { stepMutations } from "./step-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
+import { transferMutations } from "./transfer-mutations.js";
 
 /** Every deliberate bug, in report order. */
 export const MUTATIONS: readonly Mutation[] = [
@@ -37,6 +38,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...storageMutations,
   ...checkpointMutations,
   ...restoreMutations,
+  ...transferMutations,
   ...nodeMutations,
   ...growthMutations,
   ...configMutations,

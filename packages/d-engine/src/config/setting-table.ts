@@ -103,8 +103,7 @@ export const SECTIONS = {
       "number of applied entries after which a node writes a checkpoint; adapts if not set",
     snapshotLogBytes:
       "bytes of applied entries after which a node writes a checkpoint; adapts if not set",
-    snapshotsKept:
-      "number of snapshots kept on disk after backups and transfers; adapts if not set",
+    snapshotsKept: "number of saved or received snapshots kept on disk; adapts if not set",
     snapshotChunkBytes: "size of the chunks in which a snapshot is sent",
     snapshotWindowChunks:
       "maximum number of snapshot chunks per message, and thus in memory per follower",

@@ -343,7 +343,11 @@ export interface ClusterAdmin extends AsyncDisposable {
    * console.log(`expires in ${session?.expiresInMs} ms`);
    */
   describeKey(key: Bytes, options?: DescribeKeyOptions): Promise<KeyDescription | undefined>;
-  /** Saves a snapshot in a node's data directory, which allows the node to compact its log. */
+  /**
+   * Saves a snapshot in a node's data directory, which allows the node to compact its log.
+   *
+   * @throws EngineError `DISK_FULL` if the snapshot would leave too little space for writes
+   */
   saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo>;
   /**
    * Streams a backup in chunks. Write them to a single file for `d-engine snapshot restore`. The
