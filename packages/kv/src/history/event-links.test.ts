@@ -89,7 +89,7 @@ describe("an event that creates a key in order", () => {
           );
           if (draw(6) === 0) {
             const [view, { changes }] = [paged.store.snapshot(), run];
-            view.hold!();
+            view.pin!.hold();
             latest.keep!();
             checks.push(() => expect(eventsOf(view.history)).toEqual(changes));
             checks.push(() => expect([...latest].map(seen)).toEqual(made));

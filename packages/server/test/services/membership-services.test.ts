@@ -43,6 +43,7 @@ beforeEach(async () => {
         return newest;
       },
       openSnapshot: unexpectedCall,
+      freezeSnapshot: unexpectedCall,
     },
   });
 });
