@@ -3,7 +3,7 @@
  * @module d-engine
  */
 
-export type { BackupCredentials, BackupCredentialsProvider } from "@d-engine/backup";
+export type { BackupCredentials, BackupCredentialsProvider } from "@d-engine/backup/internal";
 export type {
   AuthAdmin,
   AuthDescription,

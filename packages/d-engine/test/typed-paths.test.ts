@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { writeNewFile } from "@d-engine/backup";
+import { writeNewFile } from "@d-engine/backup/internal";
 import { pathMistake } from "@d-engine/platform/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCli } from "../src/cli/run-cli.js";

@@ -7,14 +7,14 @@ export type {
   SnapshotPieces,
   SnapshotSummary,
   StoreSummary,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 export {
   backupPieces,
   inspectSnapshot,
   loadBackup,
   restoreBackup,
   verifyBackup,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 export type { LogFields, Logger, SettingRule } from "@d-engine/core";
 export { demandOf, problemOf, silentLogger } from "@d-engine/core";
 export type {

@@ -1,4 +1,4 @@
-import { BACKUP_DEFAULTS } from "@d-engine/backup";
+import { BACKUP_DEFAULTS } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
 import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";

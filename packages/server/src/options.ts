@@ -7,7 +7,7 @@ import {
   CredentialsError,
   checkedCredentials,
   type ResolvedBackupSettings,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { nearest } from "@d-engine/client/internal";
 import {
   EngineError,

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import type { BackupScheduler } from "@d-engine/backup";
-import { checkBucketName, raiseCommand, targetOpener } from "@d-engine/backup";
+import type { BackupScheduler } from "@d-engine/backup/internal";
+import { checkBucketName, raiseCommand, targetOpener } from "@d-engine/backup/internal";
 import {
   EngineError,
   type Logger,

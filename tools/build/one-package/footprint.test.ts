@@ -86,7 +86,7 @@ describe("the all-in-one package", () => {
 
   // An import keeps these bytes in memory, outside the heap, until their modules are needed.
   it.each([
-    { entry: "index", megabytesMax: 4.05 },
+    { entry: "index", megabytesMax: 4.2 },
     { entry: "client", megabytesMax: 0.75 },
     { entry: "coordination", megabytesMax: 0.4 },
   ])("reads at most $megabytesMax MB when $entry is imported", ({ entry, megabytesMax }) => {

@@ -1,4 +1,4 @@
-import { pointText, recordChoice, selectorOf } from "@d-engine/backup";
+import { pointText, recordChoice, selectorOf } from "@d-engine/backup/internal";
 import { nodeClock } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";

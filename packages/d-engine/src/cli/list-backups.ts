@@ -12,7 +12,7 @@ import {
   Succession,
   selectorOf,
   storeChanges,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { nodeClock } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";

@@ -1,4 +1,4 @@
-import { pointText } from "@d-engine/backup";
+import { pointText } from "@d-engine/backup/internal";
 import { timeText } from "@d-engine/jobs/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { parseLimit } from "./restore-limit.js";

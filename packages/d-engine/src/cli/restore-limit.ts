@@ -1,4 +1,4 @@
-import type { RestoreLimit } from "@d-engine/backup";
+import type { RestoreLimit } from "@d-engine/backup/internal";
 import { InvalidArgumentError } from "commander";
 import { readTime, unquoted } from "./typed-time.js";
 

@@ -1,4 +1,4 @@
-import { writeNewFile } from "@d-engine/backup";
+import { writeNewFile } from "@d-engine/backup/internal";
 import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
 import type { AffectedKeys } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";

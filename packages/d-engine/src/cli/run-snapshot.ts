@@ -10,7 +10,7 @@ import {
   verifyPlainBackup,
   verifySource,
   writeNewFile,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { EngineError } from "@d-engine/core";
 import {
   backupPieces,

@@ -11,7 +11,7 @@ import {
   parseName,
   startsEncrypted,
   targetOpener,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { pathMistake } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/server";

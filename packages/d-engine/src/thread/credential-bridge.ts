@@ -4,7 +4,7 @@ import {
   type BackupCredentialsProvider,
   CredentialsError,
   functionSource,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { nodeClock } from "@d-engine/server";
 import type { CredentialsReply, WorkerMessage } from "./worker-messages.js";
 

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import { SHARE_ENV, Worker } from "node:worker_threads";
-import { checkedCredentials } from "@d-engine/backup";
+import { checkedCredentials } from "@d-engine/backup/internal";
 import { EngineError } from "@d-engine/core";
 import { type Logger, receivedError } from "@d-engine/server";
 import { sameHeapLimits } from "@d-engine/server/internal";

@@ -1,5 +1,5 @@
 import type { MessagePort } from "node:worker_threads";
-import type { BackupCredentials } from "@d-engine/backup";
+import type { BackupCredentials } from "@d-engine/backup/internal";
 import type { EngineErrorCode, NodeIdentity } from "@d-engine/core";
 import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { parseLocation, readAccount } from "@d-engine/backup";
+import { parseLocation, readAccount } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
 import { resolveSettings } from "../options.js";
 

@@ -1,4 +1,4 @@
-import type { BackupScheduler } from "@d-engine/backup";
+import type { BackupScheduler } from "@d-engine/backup/internal";
 import type { LogIndex } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
 import type { LogHold, LogTap } from "@d-engine/node/internal";

@@ -12,7 +12,7 @@ import {
   unchangedSnapshot,
   verifyPlainBackup,
   verifySource,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { declareCall, isAnything, isOptions, isText } from "@d-engine/client/internal";
 import {
   type BatchId,

@@ -1,7 +1,13 @@
 import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { ResolvedBackupSettings } from "@d-engine/backup";
-import { BackupKey, NoBackupError, parseLocation, pointText, targetOpener } from "@d-engine/backup";
+import type { ResolvedBackupSettings } from "@d-engine/backup/internal";
+import {
+  BackupKey,
+  NoBackupError,
+  parseLocation,
+  pointText,
+  targetOpener,
+} from "@d-engine/backup/internal";
 import { EngineError, type Logger } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import {

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { type LatestOptions, loadLatest, withScratchPages } from "@d-engine/backup";
+import { type LatestOptions, loadLatest, withScratchPages } from "@d-engine/backup/internal";
 import type { NodeIdentity } from "@d-engine/core";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
 import { SCRATCH_NAME } from "@d-engine/storage/internal";

@@ -1,4 +1,4 @@
-import { type BackupTarget, parseName } from "@d-engine/backup";
+import { type BackupTarget, parseName } from "@d-engine/backup/internal";
 import type { Clock, Logger } from "@d-engine/core";
 
 /** How many bytes one step of a restore has handled. */

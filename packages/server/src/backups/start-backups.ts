@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { isAbsolute, relative, resolve, sep } from "node:path";
-import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup";
+import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup/internal";
 import {
   BackupScheduler,
   backUpAtExit,
@@ -8,7 +8,7 @@ import {
   parseLocation,
   readSnapshotHead,
   targetOpener,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { sealedBackup } from "@d-engine/client/internal";
 import {
   EngineError,

@@ -1,4 +1,4 @@
-import type { BackupCounters } from "@d-engine/backup";
+import type { BackupCounters } from "@d-engine/backup/internal";
 import type { BackupReport } from "@d-engine/client";
 import type { RaftStatus } from "@d-engine/core";
 import type { RoomReading } from "@d-engine/kv";

@@ -1,4 +1,4 @@
-import { readSnapshot } from "@d-engine/backup";
+import { readSnapshot } from "@d-engine/backup/internal";
 import {
   isEngineError,
   type LogIndex,

@@ -1,4 +1,4 @@
-import { snapshotPieces } from "@d-engine/backup";
+import { snapshotPieces } from "@d-engine/backup/internal";
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
 import { countKeys } from "@d-engine/kv/internal";

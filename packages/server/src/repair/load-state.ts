@@ -1,4 +1,4 @@
-import type { OfflineState } from "@d-engine/backup";
+import type { OfflineState } from "@d-engine/backup/internal";
 import {
   type Entry,
   LOG_ORIGIN,

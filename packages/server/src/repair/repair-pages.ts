@@ -1,4 +1,4 @@
-import { readSnapshot, runSteps } from "@d-engine/backup";
+import { readSnapshot, runSteps } from "@d-engine/backup/internal";
 import type { SnapshotMeta } from "@d-engine/codec";
 import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "@d-engine/core";
 import type { PageSource } from "@d-engine/core/internal";

@@ -1,4 +1,4 @@
-import { snapshotPieces } from "@d-engine/backup";
+import { snapshotPieces } from "@d-engine/backup/internal";
 import { EngineError, type LogId, type NodeIdentity } from "@d-engine/core";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { makeRestored, newOrigin } from "../backups/restore-directory.js";

@@ -1,4 +1,4 @@
-import { runSteps } from "@d-engine/backup";
+import { runSteps } from "@d-engine/backup/internal";
 import { encodeSnapshotMeta, encodeSnapshotRecords } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";

@@ -1,4 +1,4 @@
-import { type BackupSettings, backupConflicts } from "@d-engine/backup";
+import { type BackupSettings, backupConflicts } from "@d-engine/backup/internal";
 import { type RaftOptions, raftConflicts, type SettingConflict } from "@d-engine/core";
 import type { KvLimits } from "@d-engine/kv";
 import type { DriverOptions } from "@d-engine/node";

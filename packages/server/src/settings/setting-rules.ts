@@ -1,4 +1,4 @@
-import { BACKUP_RULES } from "@d-engine/backup";
+import { BACKUP_RULES } from "@d-engine/backup/internal";
 import {
   choice,
   integer,

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
-import { withTemporaryFile } from "@d-engine/backup";
+import { withTemporaryFile } from "@d-engine/backup/internal";
 import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { shellWord } from "@d-engine/core/internal";

@@ -4,7 +4,7 @@ import {
   temporaryDirectoryName,
   withScratchPages,
   writeNewFile,
-} from "@d-engine/backup";
+} from "@d-engine/backup/internal";
 import { etcdSnapshotPieces } from "@d-engine/etcd";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";

@@ -1,3 +1,4 @@
+/** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export {
   forkText,
   isSelected,
