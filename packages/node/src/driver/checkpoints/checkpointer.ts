@@ -58,6 +58,8 @@ export class Checkpointer {
 
   /** Whether the next checkpoint is due, whatever has been applied. */
   #isWanted = false;
+  /** Whether pages have been written that no root lists, and that a start would write again. */
+  #hasLoosePages = false;
   #wantsConversion = false;
   #mayHaveGarbage = true;
   #callers: Deferred<void> | undefined;
@@ -200,7 +202,7 @@ export class Checkpointer {
     if (!isClean) this.#writer.abandon();
     await this.#task;
     if (!isClean || skipsMaintenance || !pages.isConverted || isWithinEntry()) return;
-    if (budget.replayMs < idleReplayMs && !this.#isWanted) return;
+    if (budget.replayMs < idleReplayMs && !this.#isWanted && !this.#hasLoosePages) return;
     await this.#checkpoint()
       .then(() => this.#sweep())
       .catch((error: unknown) => this.#failed(error));
@@ -298,6 +300,7 @@ export class Checkpointer {
 
   /** Without a conversion, nothing needs a root, and a flush serves every request. */
   #flush(): Promise<void> {
+    this.#hasLoosePages = true;
     const write = () => this.#writer.flush();
     return this.#isRootless ? this.#written(write) : this.#serving(write);
   }
@@ -314,6 +317,7 @@ export class Checkpointer {
       }
       this.#wantsConversion = false;
       if (!hasState) return;
+      this.#hasLoosePages = false;
       budget.covered(mark);
       onDurable();
     });

@@ -40,6 +40,7 @@ class Bed {
   };
   readonly checkpointer: Checkpointer;
   keys = 0;
+  isWithinEntry = false;
   /** The longest time for which applying was held. */
   heldTicks = 0;
 
@@ -52,7 +53,7 @@ class Bed {
       authorId: 1 as NodeId,
       node: { termAt: () => 1 as Term },
       configuration: { current: { logId: LOG_ORIGIN, members, outgoingVoters: undefined } },
-      isWithinEntry: () => false,
+      isWithinEntry: () => this.isWithinEntry,
       resumeApply: () => undefined,
       onDurable: () => this.disk.measure(),
       failed: (error) => expect.unreachable(String(error)),
@@ -101,6 +102,17 @@ class Bed {
     }
   }
 }
+
+it("a clean stop gives a root to the pages that a long entry has flushed", async () => {
+  const bed = new Bed();
+  bed.isWithinEntry = true;
+  await bed.apply(put("large", "v".repeat(MIB / 2)));
+  await bed.clock.advance(tickMs);
+  expect([bed.pages.bytes > 0, bed.counters.checkpointsMade]).toEqual([true, 0]);
+  bed.isWithinEntry = false;
+  await Promise.all([bed.checkpointer.close(true), bed.clock.advance(tickMs)]);
+  expect(bed.counters.checkpointsMade).toBe(1);
+});
 
 describe("A checkpointer on a full disk", () => {
   it("cleans as fast as scattered deletes make garbage, and gives their space back", async () => {
