@@ -35,7 +35,7 @@ export class StorePages implements PagedState {
     this.pager.onFailure = listener;
   }
 
-  get damage(): PagedState["damage"] {
+  get damage(): NonNullable<PagedState["damage"]> {
     return this.pager.damage;
   }
 

@@ -75,8 +75,8 @@ export const damageMutations: readonly Mutation[] = [
     name: "damaged-store-purged",
     breaks: "the log stays for a repair",
     file: "packages/node/src/driver/snapshots/snapshots.ts",
-    find: ", this.#repairHold]",
-    replace: "]",
+    find: "holds.push(this.#repairHold);",
+    replace: "",
     tests: [engines],
   },
   {

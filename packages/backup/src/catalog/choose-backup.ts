@@ -1,4 +1,5 @@
 import { EngineError } from "@d-engine/core";
+import { shellWord } from "@d-engine/core/internal";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
 import { storeChanges } from "./old-succession.js";
 import type { Catalog, StoredStore } from "./stored-store.js";
@@ -174,10 +175,9 @@ export function forkText(
     .sort(byHead)
     .slice(-shownMax)
     .map((line) => choiceText(line, succession, catalog));
-  const location = /^[\w/\\:.@+-]+$/.test(shown) ? shown : `'${shown.replaceAll("'", "'\\''")}'`;
   return (
     `${shown} ${several}; choose with ${choices.join(", or ")}. To record the choice for ` +
-    `restoreIfEmpty, add that option to "d-engine snapshot choose ${location}"`
+    `restoreIfEmpty, add that option to "d-engine snapshot choose ${shellWord(shown)}"`
   );
 }
 

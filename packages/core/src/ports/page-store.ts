@@ -107,7 +107,7 @@ export interface PagedState extends ChangedPages {
   };
   /** Makes the state use page files. Call it before anything is applied or restored. */
   attach(source: PageSource): void;
-  readonly damage: KnownDamage;
+  readonly damage?: KnownDamage | undefined;
   /** Calls `listener` once, when a read fails the state, which must not be used afterward. */
   onFailure(listener: (error: PageFailure) => void): void;
   /**

@@ -236,7 +236,7 @@ export class KvNode implements LocalNode {
       driver.ticks.subscribe(
         () => task.tick(),
         // A lease that damage keeps from expiring is always due, and idle ticks serve the others.
-        () => (store.paged.damage.count > 0 ? Number.POSITIVE_INFINITY : task.dueMs),
+        () => (store.paged.damage?.count ? Number.POSITIVE_INFINITY : task.dueMs),
       );
     }
     driver.ticks.subscribe(() => urgent.tick());

@@ -91,7 +91,7 @@ export class Checkpoints {
     if (this.#isClosed || skipsMaintenance || snapshots.newest === undefined) return;
     if (this.snapshotInUse !== undefined) return;
     // A repair could use them.
-    if (this.#setup.state.damage.count > 0) return;
+    if (this.#setup.state.damage?.count) return;
     if (this.#isAhead(snapshots)) return this.checkpointer.request();
     if (this.#chore !== undefined || options.unset?.includes("snapshotsKept") === false) return;
     this.#startChore(snapshots.removeUpTo?.(this.index));

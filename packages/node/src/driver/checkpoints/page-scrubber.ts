@@ -34,7 +34,7 @@ export class PageScrubber {
   tick(): void {
     const { clock, state } = this.#setup;
     // Damage rarely comes alone, and writes can be kept only from damage that is known.
-    const isUrgent = state.damage.count > this.#damaged;
+    const isUrgent = (state.damage?.count ?? 0) > this.#damaged;
     if (this.#pass === undefined && (isUrgent || clock.nowMs() >= this.#dueMs)) this.#begin();
     this.#slice(new Pacer(clock));
   }
@@ -43,7 +43,7 @@ export class PageScrubber {
   async verify(): Promise<void> {
     const pacer = new Pacer(this.#setup.clock);
     for (this.#begin(); this.#pass !== undefined; await pacer.turn()) this.#slice(pacer);
-    const { first } = this.#setup.state.damage;
+    const { first } = this.#setup.state.damage ?? {};
     if (first !== undefined) throw first;
   }
 
@@ -57,7 +57,7 @@ export class PageScrubber {
     if (this.#pass === undefined) return;
     while (this.#pass.next().done !== true) if (pacer.spent) return;
     this.#pass = undefined;
-    this.#damaged = this.#setup.state.damage.count;
+    this.#damaged = this.#setup.state.damage?.count ?? 0;
     this.#setup.counters.pageScrubs += 1;
   }
 

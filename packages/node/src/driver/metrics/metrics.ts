@@ -94,6 +94,7 @@ type LaterCounter =
   | "checkpointsFailed"
   | "checkpointBytes"
   | "expiryWaits"
+  | "snapshotsCanceled"
   | "pageCleanings"
   | "pageScrubs";
 type MetricCounters = Omit<Counters, LaterCounter> & Partial<Pick<Counters, LaterCounter>>;

@@ -296,16 +296,16 @@ export class Snapshots {
     const { sender, maker, virtual } = this.#parts!;
     const paged = this.#isAlone ? undefined : this.#paged;
     const holds = [sender.hold, paged && maker.index, paged && virtual?.hold, paged?.snapshotInUse];
-    holds.push(this.#repairHold as LogIndex | undefined);
+    holds.push(this.#repairHold);
     const oldest = Math.min(...holds.map((index) => index ?? Number.POSITIVE_INFINITY));
     // The log of a stalled transfer must not fill the disk either.
     return Number.isFinite(oldest) && this.space.spareBytes >= 0 ? (oldest as LogIndex) : undefined;
   }
 
   /** A log that reaches back to a snapshot or to its start lets a repair rebuild damaged pages. */
-  get #repairHold(): number | undefined {
+  get #repairHold(): LogIndex | undefined {
     const { stateMachine, node } = this.#setup;
-    if (!stateMachine.paged?.damage.count || stateMachine.paged.disk?.isFull) return undefined;
+    if (!stateMachine.paged?.damage?.count || stateMachine.paged.disk?.isFull) return undefined;
     const index = (this.newest?.lastIncluded.index ?? 0) as LogIndex;
     return node.termAt(index) === undefined ? undefined : index;
   }
