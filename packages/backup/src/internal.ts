@@ -10,7 +10,7 @@ export {
 export { recordChoice } from "./catalog/line-records.js";
 export { storeChanges } from "./catalog/old-succession.js";
 export { type RestorableSpan, restorableSpans } from "./catalog/restorable-spans.js";
-export { type Catalog, readCatalog } from "./catalog/stored-store.js";
+export { type Catalog, readCatalog } from "./catalog/stored-line.js";
 export { Succession } from "./catalog/succession.js";
 export {
   BACKUP_SEAL_BYTES,

@@ -39,7 +39,7 @@ export const backupMutations: readonly Mutation[] = [
   {
     name: "backup-named-by-a-wrong-clock",
     breaks: "the newest backup sorts last after the clock is set back",
-    file: `${backups}/catalog/stored-store.ts`,
+    file: `${backups}/catalog/stored-line.ts`,
     find: "compareProgress(a, b) || a.atMs - b.atMs",
     replace: "a.atMs - b.atMs",
     tests: [`${backups}/upload/backup-scheduler.test.ts`],

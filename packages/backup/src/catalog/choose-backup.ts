@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { shellWord } from "@d-engine/core/internal";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
 import { storeChanges } from "./old-succession.js";
-import type { Catalog, StoredStore } from "./stored-store.js";
+import type { Catalog, StoredLine } from "./stored-line.js";
 import { isPredecessor, Succession } from "./succession.js";
 
 /** The last point to restore: a Unix time in milliseconds, or a revision. */
@@ -21,7 +21,7 @@ export interface Choice {
 
 /** One way to restore. */
 export interface RestorePlan {
-  readonly store: StoredStore;
+  readonly store: StoredLine;
   readonly backup: StoredBackup;
   /** The last piece that continues the backup, or the backup itself. */
   readonly end: StoredBackup | StoredPiece;
@@ -88,7 +88,7 @@ export function pointText({ atMs, revision }: { atMs: number; revision: number }
 }
 
 /** Returns the last piece that continues `backup` beyond its own state, or else `backup`. */
-export function endOf(store: StoredStore, backup: StoredBackup): StoredBackup | StoredPiece {
+export function endOf(store: StoredLine, backup: StoredBackup): StoredBackup | StoredPiece {
   const last = store.lastPieceAfter(backup);
   return last !== undefined && compareProgress(last, backup) > 0 ? last : backup;
 }
@@ -103,12 +103,12 @@ function comparePlans(a: RestorePlan, b: RestorePlan): number {
   );
 }
 
-export function hasRevision({ backups: [first], head }: StoredStore, revision: number): boolean {
+export function hasRevision({ backups: [first], head }: StoredLine, revision: number): boolean {
   return first !== undefined && first.revision <= revision && revision <= head!.revision;
 }
 
 /** Revisions jump at each restore, so most numbers have never been one. */
-function refuseRevision(lineage: readonly StoredStore[], revision: number, shown: string): never {
+function refuseRevision(lineage: readonly StoredLine[], revision: number, shown: string): never {
   const { head } = lineage[0]!;
   const ranges = lineage
     .flatMap(({ backups: [first], head }) =>
@@ -126,22 +126,22 @@ function refuseRevision(lineage: readonly StoredStore[], revision: number, shown
 }
 
 /** Returns a value for `--cluster` that selects only this line, even once its cluster has more. */
-export function exactSelectorOf({ id, clusterId }: StoredStore): string {
+export function exactSelectorOf({ id, clusterId }: StoredLine): string {
   return id === clusterId ? `${id}_00000000` : id;
 }
 
 /** Like `exactSelectorOf`, but just the cluster id if that is enough. */
-export function selectorOf(line: StoredStore, catalog: Catalog): string {
+export function selectorOf(line: StoredLine, catalog: Catalog): string {
   const hasBranches = [...catalog.keys()].some((other) => other.startsWith(`${line.id}_`));
   return hasBranches ? exactSelectorOf(line) : line.id;
 }
 
-export function isSelected(line: StoredStore, cluster: string): boolean {
+export function isSelected(line: StoredLine, cluster: string): boolean {
   return exactSelectorOf(line).startsWith(cluster);
 }
 
 /** Returns the current one of the selected lines. Throws like `restorePlans`. */
-export function chosenLine(catalog: Catalog, succession: Succession, choice: Choice): StoredStore {
+export function chosenLine(catalog: Catalog, succession: Succession, choice: Choice): StoredLine {
   const { shown, cluster, nowMs } = choice;
   if (succession.current.length === 0) throw new NoBackupError(shown);
   const selected = new Map([...catalog].filter(([, line]) => isSelected(line, cluster)));
@@ -166,7 +166,7 @@ export function chosenLine(catalog: Catalog, succession: Succession, choice: Cho
 
 /** Lists the lines that compete, and says how to choose. */
 export function forkText(
-  lines: readonly StoredStore[],
+  lines: readonly StoredLine[],
   succession: Succession,
   catalog: Catalog,
   shown: string,
@@ -181,7 +181,7 @@ export function forkText(
   );
 }
 
-export function choiceText(line: StoredStore, succession: Succession, catalog: Catalog): string {
+export function choiceText(line: StoredLine, succession: Succession, catalog: Catalog): string {
   const { head, origin, homes } = line;
   const count = succession.writesOnlyIn(line);
   // Without a home, the line is of an older version, which does not say what it shares.
@@ -191,7 +191,7 @@ export function choiceText(line: StoredStore, succession: Succession, catalog: C
   return `--cluster ${selectorOf(line, catalog)} for the store that ends at ${pointText(head!)}${writes}${parent}`;
 }
 
-function byHead(a: StoredStore, b: StoredStore): number {
+function byHead(a: StoredLine, b: StoredLine): number {
   return compareProgress(a.head!, b.head!);
 }
 

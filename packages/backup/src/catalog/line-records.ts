@@ -1,7 +1,7 @@
 import { type Link, NO_PROGRESS, named, type Stored } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import { type Choice, chosenLine } from "./choose-backup.js";
-import { type Catalog, readCatalog, type StoredStore } from "./stored-store.js";
+import { type Catalog, readCatalog, type StoredLine } from "./stored-line.js";
 import { Succession } from "./succession.js";
 
 /** Stores an object that says everything in its name, so that a listing is enough to read it. */
@@ -17,7 +17,7 @@ async function* explanation(): AsyncGenerator<Uint8Array> {
 export function linkTo(
   catalog: Catalog,
   relation: Link["relation"],
-  to: StoredStore,
+  to: StoredLine,
   { revision, authRevision } = to.head ?? NO_PROGRESS,
 ): Link {
   let generation = 1;

@@ -7,10 +7,10 @@ import {
   type StoredBackup,
   type StoredPiece,
 } from "../format/backup-name.js";
-import type { StoredStore } from "./stored-store.js";
+import type { StoredLine } from "./stored-line.js";
 
 /** Returns the links that `line`, which has none, would probably have recorded. */
-export function guessedLinks(line: StoredStore, withData: readonly StoredStore[]) {
+export function guessedLinks(line: StoredLine, withData: readonly StoredLine[]) {
   // Only a later version records a birth, and it has recorded all its links.
   if (line.birth.revision > 0) return [];
   const { origin } = line;
@@ -26,7 +26,7 @@ export function guessedLinks(line: StoredStore, withData: readonly StoredStore[]
 }
 
 /** Whether `later` was restored after the last write of `earlier`. */
-function succeeds(later: StoredStore, earlier: StoredStore): boolean {
+function succeeds(later: StoredLine, earlier: StoredLine): boolean {
   const [
     {
       origin,
@@ -53,7 +53,7 @@ const skewMsMax = 60_000;
  * directories. A wrong clock is not evidence of that: within a series, and for a time in the future,
  * only the revision counts.
  */
-export function storeChanges(store: StoredStore, nowMs: number): Set<StoredBackup | StoredPiece> {
+export function storeChanges(store: StoredLine, nowMs: number): Set<StoredBackup | StoredPiece> {
   if (store.homes.length > 0) return new Set();
   const seriesOf = (one: StoredBackup | StoredPiece): string =>
     one.kind === "piece" ? one.series : (store.startOf(one)?.series ?? one.name);

@@ -1,6 +1,6 @@
 import { compareProgress, type Progress } from "../format/backup-name.js";
 import { endOf } from "./choose-backup.js";
-import type { StoredStore } from "./stored-store.js";
+import type { StoredLine } from "./stored-line.js";
 
 export interface Point {
   readonly atMs: number;
@@ -18,7 +18,7 @@ export interface RestorableSpan {
 }
 
 /** Returns a store's spans, oldest first. It goes by names, and so does not see damage. */
-export function restorableSpans(store: StoredStore): RestorableSpan[] {
+export function restorableSpans(store: StoredLine): RestorableSpan[] {
   const spans: { from: Point; to: Point & Progress }[] = [];
   for (const backup of store.backups) {
     const [last, end] = [spans.at(-1), endOf(store, backup)];

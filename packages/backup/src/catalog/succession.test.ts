@@ -3,7 +3,7 @@ import { named } from "../format/backup-name.js";
 import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
 import { NoBackupError, restorePlans } from "./choose-backup.js";
 import { recordChoice } from "./line-records.js";
-import { readCatalog } from "./stored-store.js";
+import { readCatalog } from "./stored-line.js";
 
 const hour = 3_600_000;
 const year = 365 * 24 * hour;

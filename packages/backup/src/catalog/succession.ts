@@ -1,18 +1,18 @@
 import { compareProgress, type Link, NO_PROGRESS } from "../format/backup-name.js";
 import { guessedLinks } from "./old-succession.js";
-import { type Catalog, StoredStore } from "./stored-store.js";
+import { type Catalog, StoredLine } from "./stored-line.js";
 
 /** A link, with the line that it leads to. */
 export interface Edge extends Link {
-  readonly to: StoredStore;
+  readonly to: StoredLine;
   /** Whether the linking line accounts for every write of `to`, by holding it or setting it aside. */
   readonly covers: boolean;
 }
 
 /** The lines with writes for which a line without writes stands. */
 interface Claim {
-  readonly line: StoredStore;
-  readonly writers: readonly StoredStore[];
+  readonly line: StoredLine;
+  readonly writers: readonly StoredLine[];
   /** The generation of the latest link on the way that sets writes aside. */
   readonly decidedAt: number;
 }
@@ -20,9 +20,9 @@ interface Claim {
 /** Works out from a target's links which lines are current (rule: backup-succession). */
 export class Succession {
   /** The lines with writes that no other line accounts for. More than one is a fork. */
-  readonly current: readonly StoredStore[];
+  readonly current: readonly StoredLine[];
   /** Has the lines with data, and all that they link to. A line's links count only from then on. */
-  readonly #edges = new Map<StoredStore, readonly Edge[]>();
+  readonly #edges = new Map<StoredLine, readonly Edge[]>();
 
   constructor(catalog: Catalog) {
     const known = new Map(catalog);
@@ -31,7 +31,7 @@ export class Succession {
     for (const line of lines) {
       const links = line.links.length > 0 ? line.links : guessedLinks(line, withData);
       const edges = links.map((link) => {
-        const to = known.get(link.other) ?? new StoredStore(link.other, []);
+        const to = known.get(link.other) ?? new StoredLine(link.other, []);
         known.set(to.id, to);
         lines.add(to);
         // Of two lines that link to each other, the later decision holds.
@@ -48,13 +48,13 @@ export class Succession {
     this.current = this.#currentOf(withData);
   }
 
-  edgesOf(line: StoredStore): readonly Edge[] {
+  edgesOf(line: StoredLine): readonly Edge[] {
     return this.#edges.get(line) ?? [];
   }
 
   /** Returns `line` and all that it leads to through accepted edges, later lines first. */
-  lineage(line: StoredStore, accepts: (edge: Edge) => boolean): StoredStore[] {
-    const [seen, path, done] = [new Set([line]), [line], [] as StoredStore[]];
+  lineage(line: StoredLine, accepts: (edge: Edge) => boolean): StoredLine[] {
+    const [seen, path, done] = [new Set([line]), [line], [] as StoredLine[]];
     while (path.length > 0) {
       const next = this.edgesOf(path.at(-1)!).find((one) => !seen.has(one.to) && accepts(one))?.to;
       if (next === undefined) done.push(path.pop()!);
@@ -67,18 +67,18 @@ export class Succession {
   }
 
   /** Whether two lines go back to the same store. */
-  areRelated(a: StoredStore, b: StoredStore): boolean {
+  areRelated(a: StoredLine, b: StoredLine): boolean {
     const clusters = new Set(this.lineage(a, isDescent).map(({ clusterId }) => clusterId));
     return this.lineage(b, isDescent).some(({ clusterId }) => clusters.has(clusterId));
   }
 
   /** Whether two lines hold the same writes, as a store and its unchanged copy do. */
-  areEqual(a: StoredStore, b: StoredStore): boolean {
+  areEqual(a: StoredLine, b: StoredLine): boolean {
     return this.#originalOf(a) === this.#originalOf(b);
   }
 
   /** Counts the revisions that `line` holds and that no other current line holds. */
-  writesOnlyIn(line: StoredStore): number {
+  writesOnlyIn(line: StoredLine): number {
     const others = this.current.filter((one) => one !== line).map((one) => this.holdings(one));
     let count = 0;
     for (const [part, revision] of this.holdings(line)) {
@@ -89,7 +89,7 @@ export class Succession {
   }
 
   /** Maps `line`, and each line that it continues, to the last revision that `line` has of it. */
-  holdings(line: StoredStore): Map<StoredStore, number> {
+  holdings(line: StoredLine): Map<StoredLine, number> {
     const held = new Map([[line, line.written.revision]]);
     for (const part of held.keys()) {
       const edge = this.edgesOf(part).find(({ relation }) => relation === "continues");
@@ -98,7 +98,7 @@ export class Succession {
     return held;
   }
 
-  #originalOf(line: StoredStore): StoredStore {
+  #originalOf(line: StoredLine): StoredLine {
     const copies = new Set(line.hasWrites ? [] : [line]);
     let original = line;
     for (const copy of copies) {
@@ -109,7 +109,7 @@ export class Succession {
     return original;
   }
 
-  #currentOf(lines: readonly StoredStore[]): StoredStore[] {
+  #currentOf(lines: readonly StoredLine[]): StoredLine[] {
     const covered = this.#coveredBy(this.#edges.keys());
     const tips = lines.filter((line) => !covered.has(line));
     // Decisions that were made at the same moment can cancel each other.
@@ -118,7 +118,7 @@ export class Succession {
       .map((line) => this.#claimOf(line))
       .sort((a, b) => b.decidedAt - a.decidedAt || b.line.generation - a.line.generation);
     const settled = this.#coveredBy(claims.flatMap(({ writers }) => writers));
-    const current: StoredStore[] = [];
+    const current: StoredLine[] = [];
     for (const { line, writers } of claims) {
       if (writers.every((one) => settled.has(one))) continue;
       current.push(line);
@@ -128,9 +128,9 @@ export class Succession {
   }
 
   /** A line without writes stands for the lines whose place it took, until they write again. */
-  #claimOf(line: StoredStore): Claim {
+  #claimOf(line: StoredLine): Claim {
     if (line.hasWrites) return { line, writers: [line], decidedAt: 0 };
-    const [idle, writers] = [new Set([line]), [] as StoredStore[]];
+    const [idle, writers] = [new Set([line]), [] as StoredLine[]];
     let decidedAt = 0;
     for (const one of idle) {
       const edges = this.edgesOf(one);
@@ -148,8 +148,8 @@ export class Succession {
     return { line, writers, decidedAt };
   }
 
-  #coveredBy(lines: Iterable<StoredStore>): Set<StoredStore> {
-    const [seen, covered] = [new Set(lines), new Set<StoredStore>()];
+  #coveredBy(lines: Iterable<StoredLine>): Set<StoredLine> {
+    const [seen, covered] = [new Set(lines), new Set<StoredLine>()];
     for (const line of seen) {
       for (const { to } of this.edgesOf(line).filter(({ covers }) => covers)) {
         seen.add(to);
@@ -180,6 +180,6 @@ function leadsToWrites({ to, upTo }: Edge): boolean {
   return to.hasWrites || compareProgress(to.head ?? NO_PROGRESS, upTo) < 0;
 }
 
-function beganEmpty({ birth }: StoredStore): boolean {
+function beganEmpty({ birth }: StoredLine): boolean {
   return birth.revision === 0;
 }

@@ -1,5 +1,5 @@
 import { hasRevision, pointText, type RestoreLimit, selectorOf } from "../catalog/choose-backup.js";
-import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import type { Catalog, StoredLine } from "../catalog/stored-line.js";
 import { isPredecessor, type Succession } from "../catalog/succession.js";
 
 interface Restore {
@@ -10,7 +10,7 @@ interface Restore {
 }
 
 /** Returns a warning if the user may have meant the writes of another line than `line`. */
-export function doubtAbout(line: StoredStore, restore: Restore): string | undefined {
+export function doubtAbout(line: StoredLine, restore: Restore): string | undefined {
   const { cluster, until } = restore;
   if (cluster) return undefined;
   if (until === undefined) return unsavedSuccessor(line, restore) ?? replacedLine(line, restore);
@@ -19,7 +19,7 @@ export function doubtAbout(line: StoredStore, restore: Restore): string | undefi
     : twinRevision(line, until.revision, restore);
 }
 
-function unsavedSuccessor({ id }: StoredStore, { catalog }: Restore) {
+function unsavedSuccessor({ id }: StoredLine, { catalog }: Restore) {
   const next = [...catalog.values()].find(
     ({ head, homes, links }) => !head && homes[0] && links.some(({ other }) => other === id),
   );
@@ -30,14 +30,14 @@ function unsavedSuccessor({ id }: StoredStore, { catalog }: Restore) {
 }
 
 /** A copy that was only opened looks like a store that went back on purpose. */
-function replacedLine(line: StoredStore, { catalog }: Restore) {
+function replacedLine(line: StoredLine, { catalog }: Restore) {
   const link = line.links.find(({ relation }) => relation === "replaces" || relation === "follows");
   const other = catalog.get(link?.other ?? "");
   if (line.hasWrites || other?.head === undefined) return undefined;
   return `this store went back to an earlier state, and replaced one that ends at ${pointText(other.head)}; ${advice(other, catalog)}`;
 }
 
-function twinRevision(line: StoredStore, revision: number, { catalog, succession }: Restore) {
+function twinRevision(line: StoredLine, revision: number, { catalog, succession }: Restore) {
   const held = succession.holdings(line);
   const twin = [...catalog.values()]
     .filter((one) => one !== line && one.clusterId === line.clusterId)
@@ -48,7 +48,7 @@ function twinRevision(line: StoredStore, revision: number, { catalog, succession
 }
 
 /** Retention may have deleted the end of `line`, or the start of the lines after it. */
-function expiredTime(line: StoredStore, untilMs: number, { succession }: Restore) {
+function expiredTime(line: StoredLine, untilMs: number, { succession }: Restore) {
   const lineage = succession.lineage(succession.current[0]!, isPredecessor);
   const head = line.head!;
   const hasGap = lineage
@@ -62,6 +62,6 @@ function expiredTime(line: StoredStore, untilMs: number, { succession }: Restore
   return `the data is whole up to ${pointText(head)}; the writes between that and the given time are no longer kept`;
 }
 
-function advice(other: StoredStore, catalog: Catalog): string {
+function advice(other: StoredLine, catalog: Catalog): string {
   return `to restore from that store, add --cluster ${selectorOf(other, catalog)}`;
 }

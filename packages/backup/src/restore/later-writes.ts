@@ -1,5 +1,5 @@
 import { pointText, selectorOf } from "../catalog/choose-backup.js";
-import { readCatalog } from "../catalog/stored-store.js";
+import { readCatalog } from "../catalog/stored-line.js";
 import { compareProgress, type StoredBackup } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 

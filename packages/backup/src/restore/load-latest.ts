@@ -7,7 +7,7 @@ import {
   type RestorePlan,
   restorePlans,
 } from "../catalog/choose-backup.js";
-import { type Catalog, readCatalog } from "../catalog/stored-store.js";
+import { type Catalog, readCatalog } from "../catalog/stored-line.js";
 import { Succession } from "../catalog/succession.js";
 import type { BackupKey } from "../format/backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";

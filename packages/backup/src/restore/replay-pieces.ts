@@ -1,7 +1,7 @@
 import { EngineError, isEngineError, type LogIndex } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
 import { pointText, type RestoreLimit, type RestorePlan } from "../catalog/choose-backup.js";
-import { readCatalog, type StoredStore } from "../catalog/stored-store.js";
+import { readCatalog, type StoredLine } from "../catalog/stored-line.js";
 import type { BackupKey } from "../format/backup-key.js";
 import type { StoredPiece } from "../format/backup-name.js";
 import { nextTurn, type OfflinePages } from "../format/offline-pages.js";
@@ -29,7 +29,7 @@ export interface Replayed {
   /** Why the next piece cannot be used. */
   damage?: EngineError;
   /** The store as of the last listing. */
-  store: StoredStore;
+  store: StoredLine;
 }
 
 /** A download holds one piece in memory. */

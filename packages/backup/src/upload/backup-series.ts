@@ -1,5 +1,5 @@
 import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
-import { StoredStore } from "../catalog/stored-store.js";
+import { StoredLine } from "../catalog/stored-line.js";
 import { verifySource } from "../format/backup-file.js";
 import type { BackupKey } from "../format/backup-key.js";
 import {
@@ -224,11 +224,7 @@ export class BackupSeries {
   }
 
   /** Whether an unfinished upload is ours, and is not a piece that may be in flight. */
-  #isAbandoned(
-    object: Stored | undefined,
-    { id }: StoredStore,
-    end: ChainEnd | undefined,
-  ): boolean {
+  #isAbandoned(object: Stored | undefined, { id }: StoredLine, end: ChainEnd | undefined): boolean {
     const { node } = this.#setup;
     if (object?.line !== id || !node.authors().includes(object.author)) return false;
     if (object.kind !== "piece" || object.series !== end?.chain.start.series) return true;
@@ -325,6 +321,6 @@ export class BackupSeries {
 /** Adds the store's new objects to a listing. */
 function including(listed: ListedStore, added: readonly Stored[]): ListedStore {
   if (added.length === 0) return listed;
-  const store = new StoredStore(listed.store.id, [...listed.store.objects, ...added]);
+  const store = new StoredLine(listed.store.id, [...listed.store.objects, ...added]);
   return { ...listed, store, catalog: new Map(listed.catalog).set(store.id, store) };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { restorableSpans } from "../catalog/restorable-spans.js";
-import { readCatalog } from "../catalog/stored-store.js";
+import { readCatalog } from "../catalog/stored-line.js";
 import { BackedUpStore } from "../testing/backed-up-store.js";
 
 const hour = 3_600_000;

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
-import type { StoredStore } from "../catalog/stored-store.js";
+import type { StoredLine } from "../catalog/stored-line.js";
 import type { BackupKey } from "../format/backup-key.js";
 import {
   compareProgress,
@@ -105,7 +105,7 @@ export class ContinuousBackup {
   }
 
   /** Ends the series if a listing lacks a part of it. `before` is `end` from before the listing. */
-  check(target: BackupTarget, store: StoredStore, before: ChainEnd | undefined): void {
+  check(target: BackupTarget, store: StoredLine, before: ChainEnd | undefined): void {
     if (before === undefined || before.chain !== this.#chain) return;
     const { chain, position, names } = before;
     const [listed, needed] = [
@@ -120,7 +120,7 @@ export class ContinuousBackup {
   }
 
   /** Looks for a series that this node's log continues, unless it has one. */
-  async resume(target: BackupTarget, store: StoredStore): Promise<void> {
+  async resume(target: BackupTarget, store: StoredLine): Promise<void> {
     if (this.#chain !== undefined) return;
     const { node, key, logger } = this.#setup;
     const tried = new Set<string>();
@@ -232,7 +232,7 @@ export class ContinuousBackup {
   }
 
   /** Returns the pieces within the chain's span that it does not use, such as merged ones. */
-  unneeded(store: StoredStore): StoredPiece[] {
+  unneeded(store: StoredLine): StoredPiece[] {
     const chain = this.#chain;
     if (chain === undefined) return [];
     const { series, position } = chain.start;

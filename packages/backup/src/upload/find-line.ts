@@ -2,7 +2,7 @@ import { randomInt } from "node:crypto";
 import type { StoreOrigin } from "@d-engine/core/internal";
 import { exactSelectorOf, pointText } from "../catalog/choose-backup.js";
 import { linkTo } from "../catalog/line-records.js";
-import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import type { Catalog, StoredLine } from "../catalog/stored-line.js";
 import { isDescent, isWhole, Succession } from "../catalog/succession.js";
 import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
 import type { BackedUpNode } from "./backed-up-node.js";
@@ -29,7 +29,7 @@ export async function findLine(
   const lines = [...catalog.values()]
     .filter((line) => line.clusterId === node.clusterId && (line.head ?? line.homes[0]))
     .sort((a, b) => b.generation - a.generation);
-  const ends = new Map<StoredStore, LineEnd>();
+  const ends = new Map<StoredLine, LineEnd>();
   const recorded = [...catalog.values()].flatMap(({ links }) => links);
   for (const line of lines) {
     // Retention may have deleted the end of a line, but not the links that name it.
@@ -38,7 +38,7 @@ export async function findLine(
     );
     ends.set(line, isAhead ? "ahead" : await findEnd(line, node));
   }
-  const isInLog = (line: StoredStore) => ends.get(line) === "held";
+  const isInLog = (line: StoredLine) => ends.get(line) === "held";
   // A cluster that is wiped and bootstrapped again has the same id, but other authors.
   const kin = lines.filter(
     (line) => isInLog(line) || line.objects.some(({ author }) => authors.includes(author)),
@@ -51,7 +51,7 @@ export async function findLine(
   const own = here.find(isInLog) ?? (ends.get(here[0]!) === "unknown" ? here[0] : undefined);
   if (own !== undefined) return { id: own.id, birth: own.birth, links: [] };
 
-  const wasBorn = (line: StoredStore) => line.head && compareProgress(line.birth, opening) <= 0;
+  const wasBorn = (line: StoredLine) => line.head && compareProgress(line.birth, opening) <= 0;
   const parent = kin.find(isInLog) ?? [...here, ...kin].find(wasBorn) ?? kin[0]!;
   const end = ends.get(parent);
   const held = end === "ahead" ? opening : end === "differs" ? undefined : parent.head;
@@ -73,7 +73,7 @@ export function newBranch({ clusterId }: BackedUpNode): string {
 /** How the end of a line compares with the log that the node had when it began to lead. */
 type LineEnd = "held" | "ahead" | "differs" | "unknown";
 
-async function findEnd(line: StoredStore, node: BackedUpNode): Promise<LineEnd> {
+async function findEnd(line: StoredLine, node: BackedUpNode): Promise<LineEnd> {
   const [{ head }, opening] = [line, node.opening()];
   if (head === undefined) return "unknown";
   if (compareProgress(head, opening) > 0) return "ahead";
@@ -86,7 +86,7 @@ async function findEnd(line: StoredStore, node: BackedUpNode): Promise<LineEnd> 
 }
 
 /** Two copies of a directory must not share a line, because both may be running. */
-function isOfAnotherCopy({ homes }: StoredStore, author: string, place: string): boolean {
+function isOfAnotherCopy({ homes }: StoredLine, author: string, place: string): boolean {
   const own = homes.filter((home) => home.author === author);
   return own.length > 0 && own.every((home) => home.place !== place);
 }
@@ -120,7 +120,7 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: stri
 }
 
 interface Descent extends Pick<StoreOrigin, "held" | "isLatest" | "isChosen"> {
-  readonly parent: StoredStore;
+  readonly parent: StoredLine;
 }
 
 function linksOf(catalog: Catalog, { parent, held, isLatest, isChosen }: Descent): Link[] {

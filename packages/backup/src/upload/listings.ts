@@ -1,5 +1,5 @@
 import type { Clock } from "@d-engine/core";
-import { type Catalog, catalogOf, type StoredStore } from "../catalog/stored-store.js";
+import { type Catalog, catalogOf, type StoredLine } from "../catalog/stored-line.js";
 import { compareProgress, type Progress, parseName } from "../format/backup-name.js";
 import type { BackupTarget, TargetEntry } from "../targets/backup-target.js";
 import type { BackedUpNode } from "./backed-up-node.js";
@@ -17,7 +17,7 @@ export interface ListingsSetup {
 /** A running store, and what a listing of its target has shown. */
 export interface Listing {
   readonly catalog: Catalog;
-  readonly store: StoredStore;
+  readonly store: StoredLine;
   readonly state: Progress;
 }
 
@@ -138,7 +138,7 @@ export class Listings {
   }
 
   /** If a clone of this disk uploads to `store`, ends the series and returns what both have. */
-  #checkForClone(store: StoredStore): Progress | undefined {
+  #checkForClone(store: StoredLine): Progress | undefined {
     const { node, continuous } = this.#setup;
     const foreign = [...store.pieces, ...store.backups].find(
       (one) =>

@@ -2,7 +2,7 @@ import type { BackupReport } from "@d-engine/client";
 import { type Clock, EngineError, invariant, type Logger } from "@d-engine/core";
 import { choiceText, endOf, forkText, selectorOf } from "../catalog/choose-backup.js";
 import { linkTo, writeRecord } from "../catalog/line-records.js";
-import { type Catalog, StoredStore } from "../catalog/stored-store.js";
+import { type Catalog, StoredLine } from "../catalog/stored-line.js";
 import { Succession } from "../catalog/succession.js";
 import {
   type Ending,
@@ -48,9 +48,9 @@ export class OwnLine {
     if (line.warning !== undefined) logger.warn(line.warning);
   }
 
-  in(catalog: Catalog): StoredStore {
+  in(catalog: Catalog): StoredLine {
     invariant(this.#line !== undefined, "the target has not been listed");
-    return catalog.get(this.#line.id) ?? new StoredStore(this.#line.id, []);
+    return catalog.get(this.#line.id) ?? new StoredLine(this.#line.id, []);
   }
 
   /** Leaves the line to another store that writes to it. Both have its writes up to `common`. */
@@ -65,7 +65,7 @@ export class OwnLine {
    */
   async announce(
     target: BackupTarget,
-    store: StoredStore,
+    store: StoredLine,
     backup?: StoredBackup,
   ): Promise<Stored[]> {
     const { node, settings } = this.#setup;
@@ -110,7 +110,7 @@ export class OwnLine {
   }
 
   /** Keeps a backup from counting as a write if only locks or workers have come and gone. */
-  #quietOf(backup: StoredBackup, store: StoredStore, birth: Progress): Stored[] {
+  #quietOf(backup: StoredBackup, store: StoredLine, birth: Progress): Stored[] {
     const previous = store.backups.at(-1);
     const saved = previous === undefined ? birth : endOf(store, previous);
     const since = Math.max(birth.revision, store.written.revision);
@@ -119,7 +119,7 @@ export class OwnLine {
     return [named({ ...backup, isEncrypted: false }, { kind: "quiet", since })];
   }
 
-  #facts({ id }: StoredStore, { revision, authRevision }: Progress) {
+  #facts({ id }: StoredLine, { revision, authRevision }: Progress) {
     const { node, clock } = this.#setup;
     const atMs = Math.floor(clock.wallMs());
     return { atMs, line: id, author: node.author, revision, authRevision, isEncrypted: false };
@@ -127,7 +127,7 @@ export class OwnLine {
 }
 
 function conflictOf(
-  store: StoredStore,
+  store: StoredLine,
   succession: Succession,
   catalog: Catalog,
   shown: string,

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import type { Catalog, StoredLine } from "../catalog/stored-line.js";
 import { isDescent, isWhole, Succession } from "../catalog/succession.js";
 import { type Stored, type StoredBackup, stemOf } from "../format/backup-name.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
@@ -14,7 +14,7 @@ export const ALIVE_MS = 2 * dayMs;
 
 export interface RetentionSetup {
   readonly catalog: Catalog;
-  readonly store: StoredStore;
+  readonly store: StoredLine;
   /** Whether the running store wrote an object of `store`. */
   readonly isOwn: (object: Stored) => boolean;
   /** The backup that new pieces continue, which is kept whatever its age. */
@@ -59,8 +59,8 @@ function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
   const beside = [...catalog.values()].filter((line) => line.head && !lineage.has(line));
   // Links must stay as long as they show that some line has been succeeded.
   const pinned = new Set(beside.flatMap((line) => succession.lineage(line, () => true)));
-  const gone = new Set<StoredStore>();
-  const isGone = (line: StoredStore) =>
+  const gone = new Set<StoredLine>();
+  const isGone = (line: StoredLine) =>
     gone.has(line) || (line.objects.length === 0 && !pinned.has(line));
   const expired = retired.flatMap((line) => {
     if (line.backups.some(({ name }) => kept.kept.has(name))) return expiredData(line, kept);
@@ -71,7 +71,7 @@ function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
   const linked = new Set(
     [...catalog.values()].flatMap(({ links }) => links.map(({ other }) => other)),
   );
-  const isExpiredCopy = (line: StoredStore): boolean => {
+  const isExpiredCopy = (line: StoredLine): boolean => {
     const [edge, another] = succession.edgesOf(line);
     if (line.hasWrites || another || linked.has(line.id) || isAlive(line, nowMs)) return false;
     return (
@@ -105,7 +105,7 @@ function retiredLines(succession: Succession, { store, settings, nowMs }: Retent
  * Returns how many of `lines`, latest first, have had too little time to notice their successor.
  * Two lines may have different clocks, so the time between them counts only up to a limit.
  */
-function recentLines(lines: readonly StoredStore[], nowMs: number): number {
+function recentLines(lines: readonly StoredLine[], nowMs: number): number {
   let [elapsedMs, laterMs] = [0, nowMs];
   for (const [at, { links, origin, head }] of lines.entries()) {
     if (elapsedMs >= noticeMs) return at;
@@ -119,12 +119,12 @@ function recentLines(lines: readonly StoredStore[], nowMs: number): number {
 }
 
 /** Version 0.4.0, whose lines have no home, says only once that it runs. */
-function isAlive({ alive, homes }: StoredStore, nowMs: number): boolean {
+function isAlive({ alive, homes }: StoredLine, nowMs: number): boolean {
   return alive !== undefined && nowMs - alive.atMs < (homes.length === 0 ? 30 * dayMs : ALIVE_MS);
 }
 
 /** Data that has lost its records would look like that of another store. */
-function dataFirst({ objects, backups, pieces }: StoredStore): Stored[] {
+function dataFirst({ objects, backups, pieces }: StoredLine): Stored[] {
   return [...new Set([...backups, ...pieces, ...objects])];
 }
 
@@ -133,7 +133,7 @@ function dataFirst({ objects, backups, pieces }: StoredStore): Stored[] {
  * intervals and days with a backup count, so none expires merely because a clock jumps.
  */
 function keptOf(
-  lines: readonly StoredStore[],
+  lines: readonly StoredLine[],
   { store, isOwn, base, settings }: RetentionSetup,
 ): Kept {
   const { backupsKept, backupDaysKept, backupIntervalMs } = settings;
@@ -165,7 +165,7 @@ function lastOfDays(backups: readonly StoredBackup[], days: number): StoredBacku
   return [...last.values()];
 }
 
-function expiredData(store: StoredStore, { kept, continued }: Kept): Stored[] {
+function expiredData(store: StoredLine, { kept, continued }: Kept): Stored[] {
   const keptFrom = new Map<string, number>();
   for (const backup of store.backups) {
     const start = continued.has(backup.name) ? store.startOf(backup) : undefined;

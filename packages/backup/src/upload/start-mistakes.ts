@@ -1,6 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import { pointText } from "../catalog/choose-backup.js";
-import type { Catalog, StoredStore } from "../catalog/stored-store.js";
+import type { Catalog, StoredLine } from "../catalog/stored-line.js";
 import { Succession } from "../catalog/succession.js";
 import type { BackupKey } from "../format/backup-key.js";
 import { readPiece } from "../targets/backup-source.js";
@@ -14,7 +14,7 @@ import type { BackedUpNode } from "./backed-up-node.js";
 export async function findStartMistake(
   target: BackupTarget,
   catalog: Catalog,
-  store: StoredStore,
+  store: StoredLine,
   { origin }: Pick<BackedUpNode, "origin">,
   key: BackupKey,
 ): Promise<string | undefined> {
@@ -29,7 +29,7 @@ export async function findStartMistake(
   return parent && (missingKey(target, parent, key) ?? (await differentKey(target, parent, key)));
 }
 
-function otherStore(target: BackupTarget, other: StoredStore | undefined): string | undefined {
+function otherStore(target: BackupTarget, other: StoredLine | undefined): string | undefined {
   if (other === undefined) return undefined;
   return (
     `this store has no backups yet, but ${target.describe("")} has those of the store ` +
@@ -39,7 +39,7 @@ function otherStore(target: BackupTarget, other: StoredStore | undefined): strin
   );
 }
 
-function missingKey(target: BackupTarget, earlier: StoredStore, key: BackupKey) {
+function missingKey(target: BackupTarget, earlier: StoredLine, key: BackupKey) {
   if (key.isSet || earlier.backups.at(-1)?.isEncrypted !== true) return undefined;
   return (
     `backupKey is not set, so new backups in ${target.describe("")} are not encrypted, although ` +
@@ -47,7 +47,7 @@ function missingKey(target: BackupTarget, earlier: StoredStore, key: BackupKey) 
   );
 }
 
-async function differentKey(target: BackupTarget, parent: StoredStore, key: BackupKey) {
+async function differentKey(target: BackupTarget, parent: StoredLine, key: BackupKey) {
   const backup = parent.backups.at(-1);
   const start = backup?.isEncrypted ? parent.startOf(backup) : undefined;
   if (start === undefined) return undefined;

@@ -15,7 +15,7 @@ import {
 import type { BackupTarget, TargetEntry } from "../targets/backup-target.js";
 
 /** A target's objects by line. */
-export type Catalog = ReadonlyMap<string, StoredStore>;
+export type Catalog = ReadonlyMap<string, StoredLine>;
 
 export async function readCatalog(target: Pick<BackupTarget, "list">): Promise<Catalog> {
   return catalogOf(await target.list());
@@ -24,11 +24,11 @@ export async function readCatalog(target: Pick<BackupTarget, "list">): Promise<C
 export function catalogOf(entries: readonly TargetEntry[]): Catalog {
   const objects = entries.flatMap(({ name, bytes }) => parseName(name, bytes) ?? []);
   const lines = [...grouped(objects, ({ line }) => line)];
-  return new Map(lines.map(([id, own]) => [id, new StoredStore(id, own)]));
+  return new Map(lines.map(([id, own]) => [id, new StoredLine(id, own)]));
 }
 
 /** All that a target holds of one line. */
-export class StoredStore {
+export class StoredLine {
   readonly id: string;
   readonly clusterId: string;
   /** Oldest first, like `backups` and `pieces`. */
@@ -83,7 +83,7 @@ export class StoredStore {
     return latestGeneration(this.links);
   }
 
-  generationFor({ id }: StoredStore): number {
+  generationFor({ id }: StoredLine): number {
     return latestGeneration(this.links.filter(({ other }) => other === id));
   }
 
