@@ -2,9 +2,9 @@
 
 export { LeaderLink, peerAddresses } from "./clients/leader-link.js";
 export { flushPages, Spiller } from "./driver/checkpoints/flush-pages.js";
+export { storeAsCheckpoint } from "./driver/checkpoints/store-as-checkpoint.js";
 export { damageReport } from "./driver/condition/damage-monitor.js";
 export type { DamageReporter } from "./driver/driver-setup.js";
-export { storeAsCheckpoint } from "./driver/checkpoints/store-as-checkpoint.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
 export type { Alarm } from "./driver/membership/system-command.js";
 export type { FrozenSnapshot } from "./driver/snapshots/frozen-snapshot.js";
