@@ -16,6 +16,8 @@ export interface SilentHostSetup {
 
 /** Twice the host's heartbeat interval. */
 const silentMs = 4_000;
+/** By the wall clock, a timer can fire a little early, which would look like a new heartbeat. */
+const marginMs = 50;
 const askMs = 1_000;
 
 /**
@@ -49,7 +51,7 @@ export class SilentHost {
     const { lockDirectory, system } = this.#setup.directory;
     let holder = await lockHolder(lockDirectory, system);
     if (holder !== undefined && holder.silentMs < silentMs) {
-      await sleep(this.#setup.directory.system.clock, silentMs - holder.silentMs, { ref: false });
+      await sleep(system.clock, silentMs - holder.silentMs + marginMs, { ref: false });
       holder = await lockHolder(lockDirectory, system);
     }
     if (host.current !== info || holder?.pid !== info.pid || holder.silentMs < silentMs) return;
