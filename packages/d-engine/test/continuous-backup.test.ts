@@ -226,7 +226,9 @@ describe("d-engine snapshot restore", () => {
       );
       expect([code, err]).toEqual([
         2,
-        expect.stringContaining("Use a revision, or a time such as"),
+        expect.stringContaining(
+          until.includes("02-30") ? "no such date" : "Use a revision, or a time such as",
+        ),
       ]);
     },
   );
