@@ -41,6 +41,7 @@ interface Machine {
   readonly store: BackedUpStore;
   history: History;
   readonly goesBack?: boolean;
+  readonly isCopy?: boolean;
 }
 
 /** A history that a restore must return or offer. One without writes gives way to those it replaced. */
@@ -69,6 +70,8 @@ class Operator {
   #tips: Tip[] = [];
   /** What `backUp` has promised. */
   #points: { revision: number; atMs: number; history: History; cluster: string }[] = [];
+  /** The keys of the stores that have been in a fork. Their copies may or may not take over. */
+  readonly #contested = new Set<string>();
   #count = 0;
 
   constructor(given: { backupLagMs: number; backupsKept: number }) {
@@ -97,7 +100,7 @@ class Operator {
     if (kind === "write") await this.#write(machine, 1 + (pick % 3), 10);
     if (kind === "burst") await this.#write(machine, 9, 1 << 20);
     if (kind === "copy")
-      this.#waiting.push({ store: await store.copied(), history, goesBack: true });
+      this.#waiting.push({ store: await store.copied(), history, goesBack: true, isCopy: true });
     if (kind === "restart") {
       store.start();
       await store.backUp();
@@ -168,6 +171,7 @@ class Operator {
   async #start(machine: Machine | undefined): Promise<void> {
     if (machine === undefined || (machine.goesBack && this.#tips.length > 1)) return;
     this.#waiting = this.#waiting.filter((other) => other !== machine);
+    if (machine.isCopy && this.#contested.has(`${keysIn(machine.history)}`)) return;
     this.#running.push(machine);
     machine.store.start();
     await machine.store.backUp();
@@ -184,6 +188,7 @@ class Operator {
     const { target } = this.#first;
     const cluster = one(await this.#offered(), pick)!;
     const keys = keysOf(await this.#first.load({ cluster }));
+    for (const { history } of this.#tips) this.#contested.add(`${keysIn(history)}`);
     this.#tips = this.#tips.filter(({ history }) => `${keysIn(history)}` === `${keys}`);
     if (kind === "choose")
       await recordChoice(target.open(), { cluster, nowMs: target.nowMs + skewMs });
@@ -218,6 +223,31 @@ class Operator {
   }
 }
 
+/** Histories that once ended in a wrong result: `backupsKept`, and then each event as KIND:PICK:SKEW. */
+const FOUND = [
+  "24 restore write deploy start copy start write:174 recover:129 crash write:221 write",
+  "24 crash undo start write undo stop undo start start write:7",
+  "24 copy start restart restart write copy start write",
+  "24 deploy write restore crash deploy write recover start write",
+  "1 copy write start restore:0:9000 wait lock:217 start",
+  "1 restore crash deploy:0:-9000 wait start write stop",
+  "1 wait deploy copy:471 write start restart",
+  "1 restore stop wait:1 deploy wait start write:85",
+];
+
+function exampleOf(text: string) {
+  const [kept, ...events] = text.split(" ").map((word) => word.split(":"));
+  const given = { backupLagMs: 10_000, backupsKept: Number(kept), backupDaysKept: 0 };
+  return [
+    given,
+    events.map(([kind, pick = 0, hours = 0]) => ({
+      kind,
+      pick: Number(pick),
+      skewMs: Number(hours) * hour,
+    })),
+  ];
+}
+
 it("after each event of an operator's history, a restore has the right data or names the choice", async () => {
   const events = fc.array(event, { minLength: 1, maxLength: 50, size: "max" });
   const property = fc.asyncProperty(settings, events, async (given, history) => {
@@ -229,5 +259,8 @@ it("after each event of an operator's history, a restore has the right data or n
     }
     await operator.checkRunning();
   });
-  await fc.assert(property, { numRuns: repeats(100) });
+  await fc.assert(property, {
+    examples: FOUND.map(exampleOf),
+    numRuns: repeats(100),
+  });
 }, 300_000);

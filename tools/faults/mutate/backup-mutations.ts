@@ -248,7 +248,7 @@ export const backupMutations: readonly Mutation[] = [
     name: "backup-fork-hidden",
     breaks: "a link covers only the writes up to its position",
     file: `${backups}/catalog/succession.ts`,
-    find: "other === to.id && compareProgress(to.written, upTo) <= 0",
+    find: "other === to.id && this.hasAllWrites(to, upTo)",
     replace: "other === to.id",
     tests: [`${backups}/catalog/succession.test.ts`],
   },

@@ -16,6 +16,7 @@ export interface Choice {
   /** The start of a line's selector, or empty. */
   readonly cluster: string;
   readonly until?: RestoreLimit | undefined;
+  readonly skipDamaged?: boolean | undefined;
   readonly nowMs: number;
 }
 
@@ -55,8 +56,8 @@ export function* restorePlans(catalog: Catalog, choice: Choice): Generator<Resto
     );
     const having = [...line, ...beside].find((one) => hasRevision(one, until.revision));
     line = succession.lineage(having ?? refuseRevision(line, until.revision, shown), isPredecessor);
-  } else if (until === undefined && latest.backups.length === 0) {
-    line = [];
+  } else if (until === undefined && latest.backups.length === 0 && !choice.skipDamaged) {
+    throw missingBackup(line, shown);
   }
   let hasPlan = false;
   for (const store of line) {
@@ -70,11 +71,15 @@ export function* restorePlans(catalog: Catalog, choice: Choice): Generator<Resto
   const [oldest] = line
     .flatMap(({ backups }) => backups.slice(0, 1))
     .sort((a, b) => (until?.kind === "time" ? a.atMs - b.atMs : compareProgress(a, b)));
-  if (oldest === undefined) {
-    const message = `${shown} has writes of the store ${latest.clusterId}, but the full backup before them is missing`;
-    throw new EngineError("DATA_CORRUPTION", message);
-  }
+  if (oldest === undefined) throw missingBackup(line, shown);
   refuse(`the oldest backup in ${shown} is of ${pointText(oldest)}; choose a later point`);
+}
+
+function missingBackup(lineage: readonly StoredLine[], shown: string): EngineError {
+  const problem = `${shown} has writes of the store ${lineage[0]!.id}, but the full backup before them is missing`;
+  const earlier = lineage.find(({ backups }) => backups.length > 0);
+  const advice = earlier && `: add --skip-damaged to restore up to ${pointText(earlier.head!)}`;
+  return new EngineError("DATA_CORRUPTION", problem + (advice ?? ""));
 }
 
 /** Whether all that is in `object` comes before the limit. */

@@ -1,4 +1,10 @@
-import { type Link, NO_PROGRESS, named, type Stored } from "../format/backup-name.js";
+import {
+  compareProgress,
+  type Link,
+  NO_PROGRESS,
+  named,
+  type Stored,
+} from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import { type Choice, chosenLine } from "./choose-backup.js";
 import { type Catalog, readCatalog, type StoredLine } from "./stored-line.js";
@@ -18,8 +24,18 @@ export function linkTo(
   catalog: Catalog,
   relation: Link["relation"],
   to: StoredLine,
-  { revision, authRevision } = to.head ?? NO_PROGRESS,
+  state = to.head ?? NO_PROGRESS,
 ): Link {
+  const succession = new Succession(catalog);
+  const hasWhatIsLeft =
+    compareProgress(to.written, state) <= 0 && compareProgress(state, to.head ?? NO_PROGRESS) <= 0;
+  // Expired writes of a line that is not current live on in its successor.
+  const isWhole =
+    relation !== "continues" ||
+    succession.hasAllWrites(to, state) ||
+    succession.current.includes(to);
+  // The link leaves out transient changes, which could not be told from writes once they expire.
+  const { revision, authRevision } = hasWhatIsLeft && isWhole ? succession.lastWriteOf(to) : state;
   let generation = 1;
   for (const line of catalog.values()) generation = Math.max(generation, line.generation + 1);
   return { relation, other: to.id, upTo: { revision, authRevision }, generation };

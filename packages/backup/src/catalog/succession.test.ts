@@ -193,6 +193,46 @@ describe("a restored store", () => {
     expect(isForked(await wrote(forgotten))).toBe(true);
   });
 
+  it("still competes for writes that have expired in its parent's own line", async () => {
+    const parent = await wrote(new BackedUpStore({ backupsKept: 1 }));
+    const stale = await parent.restored();
+    const idle = await (await wrote(parent)).restored();
+    idle.target.nowMs += hour;
+    await idle.backUp();
+    await idle.after(24 * hour);
+    await expect(latestId(await wrote(stale))).rejects.toThrow(ambiguous);
+  });
+
+  it("takes the place of a chosen parent whose last writes have expired", async () => {
+    const parent = await wrote(await wrote(new BackedUpStore()));
+    await wrote(await parent.restored());
+    parent.target.files.delete(parent.target.objects("piece")[0]!.name);
+    await choose(parent);
+    const store = await wrote(await parent.restored());
+    expect(await latestId(store)).toBe(store.clusterId);
+  });
+
+  it("is skipped only on request if its full backup is missing", async () => {
+    const store = await wrote(await wrote(await (await wrote(new BackedUpStore())).restored()));
+    store.target.files.delete(store.target.objects("backup")[1]!.name);
+    await expect(store.load()).rejects.toThrow("is missing: add --skip-damaged");
+    expect((await store.load({ skipDamaged: true })).revision).toBe(1);
+    expect(store.lines.at(-1)).toContain("has no backup");
+  });
+
+  it.each(["a repair", "a file"])(
+    "warns that it replaces the backups if it comes from %s",
+    async (source) => {
+      const { target, clusterId } = await wrote(new BackedUpStore());
+      const origin = { restoredAtMs: 0, parent: source === "a repair" ? clusterId : undefined };
+      const store = await wrote(new BackedUpStore({}, { target, origin }));
+      expect(store.lines[0]).toContain(
+        `To get the other writes, restore with --cluster ${clusterId}`,
+      );
+      expect(await latestId(store)).toBe(store.clusterId);
+    },
+  );
+
   it("is pointed out if it has no backup, or if it only went back", async () => {
     const parent = await wrote(await wrote(new BackedUpStore()));
     await (await parent.restored({ until: { kind: "revision", revision: 1 } })).backUp();
@@ -242,6 +282,14 @@ describe("a copied directory", () => {
     const store = await wrote(new BackedUpStore());
     expect(await latestId(await wrote(await store.copied()))).toMatch(`${store.clusterId}_`);
     expect(store.target.objects("piece")).toEqual([]);
+  });
+
+  it("of a rejected store does not overrule the choice", async () => {
+    const store = await wrote(new BackedUpStore());
+    const rejected = await wrote(await store.restored());
+    await choose(await wrote(store));
+    await (await rejected.copied()).backUp();
+    expect(await latestId(store)).toBe(store.clusterId);
   });
 
   it("starts a line if it has overtaken the backups with other writes", async () => {

@@ -1,4 +1,4 @@
-import { compareProgress, type Link, NO_PROGRESS } from "../format/backup-name.js";
+import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
 import { guessedLinks } from "./old-succession.js";
 import { type Catalog, StoredLine } from "./stored-line.js";
 
@@ -7,6 +7,8 @@ export interface Edge extends Link {
   readonly to: StoredLine;
   /** Whether the linking line accounts for every write of `to`, by holding it or setting it aside. */
   readonly covers: boolean;
+  /** Like `covers`, for this link alone. */
+  readonly isWhole: boolean;
 }
 
 /** The lines with writes for which a line without writes stands. */
@@ -23,8 +25,14 @@ export class Succession {
   readonly current: readonly StoredLine[];
   /** Has the lines with data, and all that they link to. A line's links count only from then on. */
   readonly #edges = new Map<StoredLine, readonly Edge[]>();
+  /** The furthest state of each line that a link names. */
+  readonly #linkedEnds: ReadonlyMap<string, Progress>;
 
   constructor(catalog: Catalog) {
+    const recorded = [...catalog.values()]
+      .flatMap(({ links }) => links)
+      .sort((a, b) => compareProgress(a.upTo, b.upTo));
+    this.#linkedEnds = new Map(recorded.map(({ other, upTo }) => [other, upTo]));
     const known = new Map(catalog);
     const withData = [...catalog.values()].filter(({ head }) => head !== undefined);
     const lines = new Set(withData);
@@ -38,14 +46,22 @@ export class Succession {
         const isOverruled = to.generationFor(line) >= Math.max(1, line.generationFor(to));
         const covers =
           !isOverruled &&
-          links.some(
-            ({ other, upTo }) => other === to.id && compareProgress(to.written, upTo) <= 0,
-          );
-        return { ...link, to, covers };
+          links.some(({ other, upTo }) => other === to.id && this.hasAllWrites(to, upTo));
+        return { ...link, to, covers, isWhole: covers && this.hasAllWrites(to, link.upTo) };
       });
       this.#edges.set(line, edges);
     }
     this.current = this.#currentOf(withData);
+  }
+
+  /** Returns the state after a line's last write. Links still know the writes that have expired. */
+  lastWriteOf({ id, head, written }: StoredLine): Progress {
+    const linked = this.#linkedEnds.get(id) ?? NO_PROGRESS;
+    return compareProgress(linked, head ?? NO_PROGRESS) > 0 ? linked : written;
+  }
+
+  hasAllWrites(line: StoredLine, state: Progress): boolean {
+    return compareProgress(this.lastWriteOf(line), state) <= 0;
   }
 
   edgesOf(line: StoredLine): readonly Edge[] {
@@ -102,7 +118,7 @@ export class Succession {
     const copies = new Set(line.hasWrites ? [] : [line]);
     let original = line;
     for (const copy of copies) {
-      const edge = this.edgesOf(copy).find((one) => one.relation === "continues" && isWhole(one));
+      const edge = this.edgesOf(copy).find((one) => one.relation === "continues" && one.isWhole);
       original = edge?.to ?? copy;
       if (edge !== undefined && !leadsToWrites(edge)) copies.add(original);
     }
@@ -117,7 +133,11 @@ export class Succession {
     const claims = tips
       .map((line) => this.#claimOf(line))
       .sort((a, b) => b.decidedAt - a.decidedAt || b.line.generation - a.line.generation);
-    const settled = this.#coveredBy(claims.flatMap(({ writers }) => writers));
+    const rejected = [...this.#edges.values()]
+      .flat()
+      .flatMap(({ relation, covers, to }) => (relation === "rejects" && covers ? to : []));
+    const settled = this.#coveredBy([...rejected, ...claims.flatMap(({ writers }) => writers)]);
+    for (const line of rejected) settled.add(line);
     const current: StoredLine[] = [];
     for (const { line, writers } of claims) {
       if (writers.every((one) => settled.has(one))) continue;
@@ -168,11 +188,6 @@ export function isDescent({ relation }: Edge): boolean {
 /** Whether the edge leads to a line that was in use before, rather than to a rival. */
 export function isPredecessor({ relation }: Edge): boolean {
   return relation !== "rejects";
-}
-
-/** Like `covers`, for this edge alone. */
-export function isWhole({ to, upTo, covers }: Edge): boolean {
-  return covers && compareProgress(to.written, upTo) <= 0;
 }
 
 /** A line whose end has been deleted may have had writes there. */

@@ -21,7 +21,8 @@ export function doubtAbout(line: StoredLine, restore: Restore): string | undefin
 
 function unsavedSuccessor({ id }: StoredLine, { catalog }: Restore) {
   const next = [...catalog.values()].find(
-    ({ head, homes, links }) => !head && homes[0] && links.some(({ other }) => other === id),
+    ({ backups, homes, links }) =>
+      backups.length === 0 && homes[0] && links.some(({ other }) => other === id),
   );
   return (
     next &&

@@ -80,11 +80,13 @@ export async function loadLatest(
 
 /** Lists a target, and returns the ways to restore from it, best first. There is at least one. */
 export async function planRestore(options: LatestOptions) {
-  const { target, cluster = "", until, clock } = options;
+  const { target, cluster = "", until, skipDamaged, clock } = options;
   for (let listings = 1; ; listings++) {
     const nowMs = Math.floor(clock.wallMs());
     const catalog = await readCatalog(target);
-    const plans = [...restorePlans(catalog, { shown: target.describe(""), cluster, until, nowMs })];
+    const plans = [
+      ...restorePlans(catalog, { shown: target.describe(""), cluster, until, skipDamaged, nowMs }),
+    ];
     const { store, end } = plans[0]!;
     // A listing is not atomic, so pieces that a running store has just merged may seem missing.
     if (listings === 1 && until === undefined && compareProgress(end, store.head!) < 0) continue;

@@ -2,8 +2,8 @@ import { randomInt } from "node:crypto";
 import type { StoreOrigin } from "@d-engine/core/internal";
 import { exactSelectorOf, pointText } from "../catalog/choose-backup.js";
 import { linkTo } from "../catalog/line-records.js";
-import type { Catalog, StoredLine } from "../catalog/stored-line.js";
-import { isDescent, isWhole, Succession } from "../catalog/succession.js";
+import { type Catalog, StoredLine } from "../catalog/stored-line.js";
+import { isDescent, Succession } from "../catalog/succession.js";
 import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
 import type { BackedUpNode } from "./backed-up-node.js";
 import { positionAt } from "./cut-piece.js";
@@ -45,24 +45,56 @@ export async function findLine(
   );
   if (kin.length === 0) {
     const isTaken = lines.length > 0 || recorded.some(({ other }) => other === node.clusterId);
-    return firstLine(catalog, node, isTaken ? newBranch(node) : node.clusterId, shown);
+    const line = firstLine(catalog, node, isTaken ? newBranch(node) : node.clusterId, shown);
+    // Whoever restored from this target has seen what it holds.
+    if (line.links.some(({ relation }) => relation === "continues")) return line;
+    const why = "was repaired, or restored from elsewhere";
+    return { ...line, warning: replacementText(catalog, line.links, why) };
   }
   const here = kin.filter((line) => !isOfAnotherCopy(line, node.author, place));
   const own = here.find(isInLog) ?? (ends.get(here[0]!) === "unknown" ? here[0] : undefined);
   if (own !== undefined) return { id: own.id, birth: own.birth, links: [] };
 
-  const wasBorn = (line: StoredLine) => line.head && compareProgress(line.birth, opening) <= 0;
-  const parent = kin.find(isInLog) ?? [...here, ...kin].find(wasBorn) ?? kin[0]!;
-  const end = ends.get(parent);
-  const held = end === "ahead" ? opening : end === "differs" ? undefined : parent.head;
-  const links = linksOf(catalog, { parent, held, isLatest: false });
-  const replaced = catalog.get(links.find(({ relation }) => relation === "replaces")?.other ?? "");
-  const warning =
-    replaced &&
-    `this directory lacks writes that its backups have: it is at revision ${opening.revision}, ` +
-      `and they end at ${pointText(replaced.head!)}. From now on, a restore brings back this ` +
-      `directory's data. To get the other writes, restore with --cluster ${exactSelectorOf(replaced)}`;
+  const { parent, held } = parentOf([...kin.filter(isInLog), ...here, ...kin], ends, opening);
+  const links = linksOf(catalog, { parent, held, isCopy: true });
+  const warning = replacementText(
+    catalog,
+    links,
+    `is an earlier copy, at revision ${opening.revision}`,
+  );
   return { id: newBranch(node), birth: held ?? NO_PROGRESS, links, warning };
+}
+
+/** Returns the line of which a copy has the most. Among equals, the first one wins. */
+function parentOf(
+  lines: readonly StoredLine[],
+  ends: ReadonlyMap<StoredLine, LineEnd>,
+  opening: Progress,
+): Descent {
+  const [best] = lines
+    .filter(
+      (line) =>
+        line.head && ends.get(line) !== "differs" && compareProgress(line.birth, opening) <= 0,
+    )
+    .map((parent) => ({ parent, held: ends.get(parent) === "ahead" ? opening : parent.head! }))
+    .sort((a, b) => compareProgress(b.held, a.held));
+  return best ?? { parent: lines[0]! };
+}
+
+/** Says which writes a new line sets aside. `why` follows the words "this directory". */
+function replacementText(
+  catalog: Catalog,
+  links: readonly Link[],
+  why: string,
+): string | undefined {
+  const link = links.find(({ relation }) => relation === "replaces" || relation === "follows");
+  const replaced = catalog.get(link?.other ?? "");
+  return (
+    replaced &&
+    `this directory ${why}, and may lack writes of the backups, which end at ` +
+      `${pointText(replaced.head!)}. From now on, a restore brings back this directory's data. ` +
+      `To get the other writes, restore with --cluster ${exactSelectorOf(replaced)}`
+  );
 }
 
 /** Returns the id of one more line of the node's cluster. */
@@ -100,8 +132,16 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: stri
   const parent =
     catalog.get(origin.parent ?? "") ??
     [...catalog.values()].find(({ clusterId }) => !held && clusterId === origin.parent);
-  if (parent !== undefined) {
-    return { id, birth, origin, links: linksOf(catalog, { ...origin, parent }) };
+  const isLinked = [...catalog.values()].some(({ links }) =>
+    links.some(({ other }) => other === origin.parent),
+  );
+  if (parent !== undefined || isLinked) {
+    return {
+      id,
+      birth,
+      origin,
+      links: linksOf(catalog, { ...origin, parent: parent ?? new StoredLine(origin.parent!, []) }),
+    };
   }
   const { current } = new Succession(catalog);
   if (origin.target === shown) {
@@ -121,22 +161,32 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: stri
 
 interface Descent extends Pick<StoreOrigin, "held" | "isLatest" | "isChosen"> {
   readonly parent: StoredLine;
+  readonly isCopy?: boolean;
 }
 
-function linksOf(catalog: Catalog, { parent, held, isLatest, isChosen }: Descent): Link[] {
+function linksOf(catalog: Catalog, { parent, held, isLatest, isChosen, isCopy }: Descent): Link[] {
   const succession = new Succession(catalog);
   const { current } = succession;
   const related = current.filter((line) => succession.areRelated(line, parent));
   const heirs = related.filter((line) =>
-    succession.lineage(line, (edge) => isDescent(edge) && isWhole(edge)).includes(parent),
+    succession.lineage(line, (edge) => isDescent(edge) && edge.isWhole).includes(parent),
   );
   // Going back within one side of a fork does not decide the fork.
   const [latest] = [related, heirs].find(({ length }) => length === 1) ?? [];
-  const isComplete = held !== undefined && compareProgress(held, parent.written) >= 0;
-  const hasGoneBack = latest && !isLatest && !(isComplete && succession.areEqual(latest, parent));
+  const isComplete = held !== undefined && succession.hasAllWrites(parent, held);
+  // Moving the directory of a rejected store must not overrule the choice.
+  const isRejected = [...catalog.values()]
+    .flatMap((line) => succession.edgesOf(line))
+    .some(
+      (edge) => edge.relation === "rejects" && edge.isWhole && succession.areEqual(edge.to, parent),
+    );
+  const isSame = latest && isComplete && succession.areEqual(latest, parent);
+  const hasGoneBack = latest && !isLatest && !isSame && !(isComplete && isCopy && isRejected);
+  // A line that has gone back to the same state has already set the later writes aside.
+  const [continued, upTo] = isSame && !isLatest ? [latest, latest.head] : [parent, held];
   const rivals = isChosen ? current.filter((line) => line !== latest && line !== parent) : [];
   return [
-    ...(held ? [linkTo(catalog, "continues", parent, held)] : []),
+    ...(upTo ? [linkTo(catalog, "continues", continued, upTo)] : []),
     ...(hasGoneBack ? [linkTo(catalog, "replaces", latest)] : []),
     ...rivals.map((line) => linkTo(catalog, "rejects", line)),
   ];

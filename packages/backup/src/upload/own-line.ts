@@ -102,8 +102,10 @@ export class OwnLine {
     this.conflict = conflict;
     if (succession.current.includes(store)) return;
     const facts = this.#facts(store, store.head);
-    const times = succession.current.map(({ head }) => head!.atMs);
-    this.#aheadMs = Math.max(this.#aheadMs, Math.max(...times) - facts.atMs);
+    // Any of the other stores may judge the sign's age by its own clock.
+    for (const { head } of catalog.values()) {
+      this.#aheadMs = Math.max(this.#aheadMs, (head?.atMs ?? 0) - facts.atMs);
+    }
     const atMs = facts.atMs + this.#aheadMs;
     if (store.alive !== undefined && atMs - store.alive.atMs < ALIVE_MS / 4) return;
     await writeRecord(target, named({ ...facts, atMs }, { kind: "alive" }));

@@ -48,7 +48,7 @@ describe("retention", () => {
     expect(counts[39]).toBe(counts[19]);
   });
 
-  it("deletes earlier lines and their unchanged copies, and no other store", async () => {
+  it("deletes earlier lines, and no other store", async () => {
     const first = await wrote(new BackedUpStore());
     const drill = await first.restored();
     await drill.backUp();
@@ -59,7 +59,7 @@ describe("retention", () => {
       await store.after(day, 1);
       expect((await store.load()).backup.line).toBe(store.clusterId);
     }
-    expect([first, drill, stranger].map((one) => namesOf(one).length)).toEqual([0, 0, 3]);
+    expect([first, drill, stranger].map((one) => namesOf(one).length)).toEqual([0, 5, 3]);
   });
 
   it("keeps the side of a fork that was not chosen, and the choice", async () => {
@@ -99,6 +99,16 @@ describe("retention", () => {
       expect(namesOf(production)).toEqual([]);
     },
   );
+
+  it("of a replaced copy whose clock is ahead deletes nothing of an idle store", async () => {
+    const first = await wrote(new BackedUpStore({ backupsKept: 1 }));
+    const copy = Object.assign(await first.restored(), { skewMs: 400 * day });
+    await copy.backUp();
+    await (await copy.restored()).backUp();
+    await first.after(hour);
+    await copy.after(4 * hour);
+    expect(namesOf(first)).toHaveLength(3);
+  });
 
   it("that is left to a lifecycle rule renews an unchanged backup daily", async () => {
     const store = await wrote(new BackedUpStore({ backupsKept: 0 }));

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import type { Catalog, StoredLine } from "../catalog/stored-line.js";
-import { isDescent, isWhole, Succession } from "../catalog/succession.js";
+import { isDescent, Succession } from "../catalog/succession.js";
 import { type Stored, type StoredBackup, stemOf } from "../format/backup-name.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 
@@ -52,7 +52,7 @@ export function expiredObjects(setup: RetentionSetup): Stored[] {
 }
 
 function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
-  const { catalog, nowMs } = setup;
+  const { catalog } = setup;
   const succession = new Succession(catalog);
   const { lineage, retired, keeper } = retiredLines(succession, setup);
   const kept = keptOf([...retired, keeper], setup);
@@ -62,35 +62,26 @@ function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
   const gone = new Set<StoredLine>();
   const isGone = (line: StoredLine) =>
     gone.has(line) || (line.objects.length === 0 && !pinned.has(line));
-  const expired = retired.flatMap((line) => {
+  return retired.flatMap((line) => {
     if (line.backups.some(({ name }) => kept.kept.has(name))) return expiredData(line, kept);
     if (!pinned.has(line) && succession.edgesOf(line).every(({ to }) => isGone(to))) gone.add(line);
     const linking = line.links.length > 0 ? "link" : "origin";
     return dataFirst(line).filter(({ kind }) => kind !== linking || gone.has(line));
   });
-  const linked = new Set(
-    [...catalog.values()].flatMap(({ links }) => links.map(({ other }) => other)),
-  );
-  const isExpiredCopy = (line: StoredLine): boolean => {
-    const [edge, another] = succession.edgesOf(line);
-    if (line.hasWrites || another || linked.has(line.id) || isAlive(line, nowMs)) return false;
-    return (
-      edge?.relation === "continues" &&
-      edge.to.head === undefined &&
-      retired.includes(edge.to) &&
-      !succession.current.includes(line)
-    );
-  };
-  return [...expired, ...beside.filter(isExpiredCopy).flatMap(dataFirst)];
 }
 
 /**
  * Returns the earlier lines whose stores have stopped, oldest first. `keeper` is the line after
  * them. It may still be running, so only what it would delete itself may be deleted.
  */
-function retiredLines(succession: Succession, { store, settings, nowMs }: RetentionSetup) {
-  const lines = succession.lineage(store, (edge) => isDescent(edge) && isWhole(edge));
-  const recent = recentLines(lines, nowMs);
+function retiredLines(succession: Succession, setup: RetentionSetup) {
+  const { store, settings } = setup;
+  const lines = succession.lineage(store, (edge) => isDescent(edge) && edge.isWhole);
+  const recent = recentLines(lines, succession, setup.nowMs);
+  // Signs of life do not yet allow for the clock of a new line, which may be ahead.
+  const nowMs = lines
+    .slice(1, recent)
+    .reduce((ms, { head }) => Math.min(ms, head?.atMs ?? ms), setup.nowMs);
   const mayRun = lines.filter((line, at) => at < recent || isAlive(line, nowMs));
   const keeper = mayRun.at(-1)!;
   const hasRival = succession.current.some(
@@ -105,17 +96,24 @@ function retiredLines(succession: Succession, { store, settings, nowMs }: Retent
  * Returns how many of `lines`, latest first, have had too little time to notice their successor.
  * Two lines may have different clocks, so the time between them counts only up to a limit.
  */
-function recentLines(lines: readonly StoredLine[], nowMs: number): number {
-  let [elapsedMs, laterMs] = [0, nowMs];
-  for (const [at, { links, origin, head }] of lines.entries()) {
-    if (elapsedMs >= noticeMs) return at;
-    const beganMs = (origin ?? links[0] ?? head)?.atMs ?? laterMs;
-    const endedMs = at === 0 ? nowMs : (head?.atMs ?? beganMs);
-    elapsedMs +=
-      Math.abs(endedMs - beganMs) + Math.min(Math.max(0, laterMs - endedMs), noticeMs / 8);
-    laterMs = beganMs;
+function recentLines(lines: readonly StoredLine[], succession: Succession, nowMs: number): number {
+  const sinceSucceededMs = new Map<StoredLine, number>();
+  const sinceEndedMs = new Map<StoredLine, number>();
+  let count = 0;
+  for (const [at, line] of lines.entries()) {
+    if ((sinceSucceededMs.get(line) ?? 0) < noticeMs) count = at + 1;
+    const endedMs = at === 0 ? nowMs : line.head?.atMs;
+    const beganMs = (line.origin ?? line.homes[0])?.atMs ?? endedMs ?? 0;
+    const elapsedMs = (sinceEndedMs.get(line) ?? 0) + Math.abs((endedMs ?? beganMs) - beganMs);
+    // A line may have several successors, and the latest one counts.
+    for (const { to } of succession.edgesOf(line)) {
+      if (elapsedMs >= (sinceSucceededMs.get(to) ?? Number.POSITIVE_INFINITY)) continue;
+      const gapMs = Math.min(Math.max(0, beganMs - (to.head?.atMs ?? beganMs)), noticeMs / 8);
+      sinceSucceededMs.set(to, elapsedMs);
+      sinceEndedMs.set(to, elapsedMs + gapMs);
+    }
   }
-  return lines.length;
+  return count;
 }
 
 /** Version 0.4.0, whose lines have no home, says only once that it runs. */
