@@ -33,8 +33,7 @@ export function reportLines(report: RepairReport): readonly string[] {
   const isPlaced = report.affected?.isRootLost !== true;
   if (lost !== undefined && isPlaced) {
     const certain = Math.min(commitIndex, lost.to);
-    const known =
-      certain < lost.from ? "some may have been" : `up to ${certain} they certainly were`;
+    const known = certain < lost.from ? "some may have been" : `at least those up to ${certain}`;
     lines.push(`lost       entries from ${lost.from} on; acknowledged: ${known}`);
   }
   if (report.hasConflict) {
