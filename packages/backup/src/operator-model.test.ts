@@ -232,6 +232,7 @@ const FOUND = [
   "1 copy write start restore:0:9000 wait lock:217 start",
   "1 restore crash deploy:0:-9000 wait start write stop",
   "1 wait deploy copy:471 write start restart",
+  "1 lock restore stop deploy write wait start",
   "1 restore stop wait:1 deploy wait start write:85",
 ];
 

@@ -66,7 +66,13 @@ export async function loadLatest(
       options.until === undefined &&
       compareProgress(state, plan.store.written) >= 0 &&
       current.some((line) => succession.areEqual(line, plan.store));
-    const held = { revision: state.revision, authRevision: state.authRevision };
+    // Transient changes after the last write are not restored. A piece may hold more than it says.
+    const { head, written } = state.store;
+    const revision =
+      state.revision <= head!.revision
+        ? Math.min(state.revision, written.revision)
+        : state.revision;
+    const held = { revision, authRevision: state.authRevision };
     const origin = {
       ...originOf(catalog, plan, nowMs),
       held,
