@@ -39,6 +39,13 @@ async function withEachAdmin(
   for (const admin of [host.admin, guest.admin, remote]) await check(admin);
 }
 
+/** Resolves to 0 on a system without `du`. */
+async function distanceFromDu(admin: ClusterAdmin, dataDir: string): Promise<number> {
+  const { directory } = await admin.space({ limit: 1 });
+  const du = spawnSync("du", ["-sk", dataDir], { encoding: "utf8" }).stdout;
+  return du ? Math.abs(Number.parseInt(du, 10) * 1024 - directory!.totalBytes) : 0;
+}
+
 describe("admin.space", () => {
   it("splits the directory and the data, and status tells how full the store is", async () => {
     const dataDir = temporaryDirectory();
@@ -59,8 +66,8 @@ describe("admin.space", () => {
       expect(Object.values<number>(parts).reduce((sum, bytes) => sum + bytes)).toBe(totalBytes);
       const inMib = (bytes = 0) => Math.round(bytes / MIB);
       expect([inMib(directory?.liveBytes), inMib(directory?.historyBytes)]).toEqual([6, 1]);
-      const du = spawnSync("du", ["-sk", dataDir], { encoding: "utf8" }).stdout;
-      if (du) expect(Math.abs(Number.parseInt(du, 10) * 1024 - totalBytes)).toBeLessThan(65_536);
+      // The engine may still be writing files between the two measurements.
+      await expect.poll(() => distanceFromDu(admin, dataDir)).toBeLessThan(65_536);
       expect(contents?.prefixes.map(({ prefix, keys }) => [text(prefix), keys])).toEqual([
         ["big/", 6],
         ["app/sess:", 1_100],
