@@ -303,6 +303,14 @@ describe("a copied directory", () => {
 });
 
 describe("a clone of a whole disk", () => {
+  it("is not suspected once a store has uploaded more names than it remembers", async () => {
+    const store = await wrote(new BackedUpStore({ backupLagMs: 1_000 }));
+    for (let count = 0; count < 8_400; count++) await store.after(500, 1);
+    await store.backUp();
+    expect(store.scheduler.counters.piecesSaved).toBeGreaterThan(4_096);
+    expect(store.scheduler.counters.seriesBroken).toBe(0);
+  });
+
   it.each([0, 60_000])("is a fork if the original writes after %i ms", async (waitMs) => {
     const store = await wrote(new BackedUpStore());
     const clone = await wrote(Object.assign(await store.copied(), { place: store.place }));

@@ -62,10 +62,8 @@ export class Listings {
   /** Call before each upload. */
   uploading(name: string): void {
     if (this.#uploads.size === uploadsMax) {
-      this.#ownUpTo = [...this.#uploads]
-        .flatMap((one) => parseName(one) ?? [])
-        .sort(compareProgress)
-        .at(-1);
+      const uploaded = [...this.#uploads].flatMap((one) => parseName(one) ?? []);
+      this.#ownUpTo = [this.#ownUpTo!, ...uploaded].sort(compareProgress).at(-1);
       this.#uploads.clear();
     }
     this.#uploads.add(name);
