@@ -68,7 +68,7 @@ class Operator {
   /** Directories that have been restored or copied, and not yet started. */
   #waiting: Machine[] = [];
   #tips: Tip[] = [];
-  /** What `backUp` has promised. */
+  /** The restore points that `backUp` has returned. */
   #points: { revision: number; atMs: number; history: History; cluster: string }[] = [];
   /** The keys of the stores that have been in a fork. Their copies may or may not take over. */
   readonly #contested = new Set<string>();

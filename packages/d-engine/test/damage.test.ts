@@ -63,7 +63,7 @@ describe("A lone node with a damaged page", () => {
     expect(await (await engineIn(dataDir)).client().getString("users/150")).toContain("user 150;");
   });
 
-  it("stops every process for good if a write finds it first", async () => {
+  it("stops every process permanently if a write finds it first", async () => {
     const { dataDir, warnings } = await damagedStore();
     const startEngine = vi.fn(nodeElectionDeps.startEngine);
     const host = await HostElection.open({ dataDir }, { ...nodeElectionDeps, startEngine });

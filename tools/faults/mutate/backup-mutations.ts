@@ -238,7 +238,7 @@ export const backupMutations: readonly Mutation[] = [
   },
   {
     name: "backup-needs-downloads",
-    breaks: "uploads go on while downloads fail",
+    breaks: "uploads continue while downloads fail",
     file: `${backups}/upload/backup-series.ts`,
     find: "return error as Error;",
     replace: "throw error;",

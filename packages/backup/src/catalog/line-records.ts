@@ -34,7 +34,7 @@ export function linkTo(
     relation !== "continues" ||
     succession.hasAllWrites(to, state) ||
     succession.current.includes(to);
-  // The link leaves out transient changes, which could not be told from writes once they expire.
+  // The link leaves out transient changes, which would look like writes once they expire.
   const { revision, authRevision } = hasWhatIsLeft && isWhole ? succession.lastWriteOf(to) : state;
   let generation = 1;
   for (const line of catalog.values()) generation = Math.max(generation, line.generation + 1);

@@ -45,7 +45,7 @@ export interface LogPosition {
   readonly tag: string;
 }
 
-/** What one line says about another (rule: backup-succession). */
+/** The relation of one line to another (rule: backup-succession). */
 export interface Link {
   /**
    * - `continues`: it began with the other line's writes up to `upTo`.

@@ -36,7 +36,7 @@ interface ListedStore extends Listing {
   readonly nowMs: number;
 }
 
-/** The target has the newest backup, but does not let it be read back. Uploads go on. */
+/** The target has the newest backup, but refuses downloads. Uploads continue. */
 export class UnverifiedError extends EngineError {
   constructor(cause: Error) {
     const message = "the newest backup cannot be verified, so no older one is deleted";
@@ -200,7 +200,7 @@ export class BackupSeries {
     const { node, key, continuous, line } = this.#setup;
     const [{ store }, { author }] = [listed, node];
     if (node.isDamaged()) {
-      const message = 'no full backup can be taken of a damaged store; see "d-engine status"';
+      const message = 'cannot take a full backup of a damaged store; see "d-engine status"';
       throw new EngineError("DATA_CORRUPTION", message);
     }
     this.isOwed = true;

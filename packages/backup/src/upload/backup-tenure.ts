@@ -193,7 +193,7 @@ export class BackupTenure {
     this.#tryingSinceMs ??= nowMs;
     try {
       const target = this.#openTarget();
-      // Pieces go on while full backups fail, and must not pile up.
+      // Pieces are still uploaded while full backups fail, so they still need merging.
       if (this.#failure !== undefined) await this.#series.merge(target, signal);
       if (isDue) await this.#series.update(target, signal);
       await this.#series.merge(target, signal);

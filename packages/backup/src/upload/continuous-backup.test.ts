@@ -202,7 +202,7 @@ describe("continuous backup", () => {
   });
 
   it.each([{}, { backupKey }, { backupLagMs: 0 }])(
-    "goes on while downloads fail, with %o",
+    "continues while downloads fail, with %o",
     async (settings) => {
       const store = new BackedUpStore(settings);
       store.target.fault = "read";
@@ -227,7 +227,7 @@ describe("continuous backup", () => {
     expect((await store.load()).backup.revision).toBe(2);
   });
 
-  it("goes on, and deletes no backup, while the store is damaged", async () => {
+  it("continues, and deletes no backup, while the store is damaged", async () => {
     const store = await withPieces(0, { backupsKept: 1 });
     store.isDamaged = true;
     for (let count = 0; count < 40; count++) await store.after(hour, 1);

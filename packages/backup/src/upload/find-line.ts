@@ -13,7 +13,7 @@ export interface FoundLine {
   readonly id: string;
   /** Up to this state, the line has no writes of its own. */
   readonly birth: Progress;
-  /** What a new line must record before its first backup. */
+  /** The links that a new line must record before its first backup. */
   readonly links: readonly Link[];
   readonly origin?: StoreOrigin | undefined;
   readonly warning?: string | undefined;
@@ -46,7 +46,7 @@ export async function findLine(
   if (kin.length === 0) {
     const isTaken = lines.length > 0 || recorded.some(({ other }) => other === node.clusterId);
     const line = firstLine(catalog, node, isTaken ? newBranch(node) : node.clusterId, shown);
-    // Whoever restored from this target has seen what it holds.
+    // A restore from this target chose its point on purpose, and needs no warning.
     if (line.links.some(({ relation }) => relation === "continues")) return line;
     const why = "was repaired, or restored from elsewhere";
     return { ...line, warning: replacementText(catalog, line.links, why) };
@@ -91,7 +91,7 @@ function replacementText(
   const replaced = catalog.get(link?.other ?? "");
   return (
     replaced &&
-    `this directory ${why}, and may lack writes of the backups, which end at ` +
+    `this directory ${why}, and may lack writes that are in the backups. Those end at ` +
       `${pointText(replaced.head!)}. From now on, a restore brings back this directory's data. ` +
       `To get the other writes, restore with --cluster ${exactSelectorOf(replaced)}`
   );

@@ -126,7 +126,7 @@ export class Listings {
     const others = [...catalog.values()]
       .flatMap((one) => (one === store ? [] : (one.head?.name ?? [])))
       .join();
-    // Stores that share a target for good need not watch each other closely.
+    // Stores that permanently share a target need not watch each other closely.
     const soonMs = line.conflict === undefined ? alertMs : busyMs;
     const latestMs = line.conflict?.isFork ? busyMs : LISTING_MS_MAX;
     if (others !== this.#others) this.#changedMs = clock.nowMs();

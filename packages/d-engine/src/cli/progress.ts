@@ -3,7 +3,7 @@ import { shownBytes } from "./space/space-output.js";
 
 /** How far one step of a long command has come. */
 export interface Progress {
-  /** What the command is doing, such as `reading the pages`. */
+  /** The current phase, such as `reading the pages`. */
   readonly step: string;
   readonly done: number;
   /** May be an estimate. It is left out of the line once `done` exceeds it. */

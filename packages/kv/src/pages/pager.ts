@@ -104,7 +104,7 @@ export class Pager {
     return this.damage.add(address, error);
   }
 
-  /** Fails the state for good, and throws. */
+  /** Fails the state permanently, and throws. */
   fail(error: EngineError): never {
     if (this.#failure === undefined) {
       const { code, message } = error;

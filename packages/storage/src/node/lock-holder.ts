@@ -107,7 +107,7 @@ export type HolderExit =
   | { readonly kind: "left" }
   /** No socket accepted a connection. */
   | { readonly kind: "absent" }
-  /** The holder has stopped because the store is gone, or too damaged to go on. */
+  /** The holder has stopped because the store is gone, or too damaged to use. */
   | { readonly kind: "lost" | "damaged"; readonly message: string };
 
 /**
