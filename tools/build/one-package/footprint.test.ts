@@ -106,14 +106,15 @@ describe("the all-in-one package", () => {
     expect(bytes).toBeLessThan(megabytesMax * megabyte);
   });
 
-  it("keeps an idle schedule and its record in less than 4.8 KB", async () => {
+  it("keeps an idle schedule and its record in less than 4.6 KB", async () => {
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();
+      const farMonth = ((new Date().getMonth() + 6) % 12) + 1;
       const add = async (from, to) => {
         const watch = client.watch({ prefix: "" });
         await watch.ready();
         for (let at = from; at < to; at++) {
-          schedule(client, "job" + at, at % 60 + " " + at % 23 + " 1 1 *", () => undefined);
+          schedule(client, "job" + at, [at % 60, at % 23, 1, farMonth, "*"].join(" "), () => undefined);
         }
         let count = from;
         for await (const { events } of watch) if ((count += events.length) >= to) break;
@@ -121,8 +122,9 @@ describe("the all-in-one package", () => {
         return heap();
       };
       const before = await add(0, 100);
-      say(((await add(100, 600)) - before) / 500);`);
-    expect(await next()).toBeLessThan(4_800);
+      // The heap's size varies by about 200 KB between runs, which this many schedules outweigh.
+      say(((await add(100, 3_100)) - before) / 3_000);`);
+    expect(await next()).toBeLessThan(4_600);
   });
 
   it("serves the console from its own entry", async () => {

@@ -62,6 +62,40 @@ const pollMsMax = 30_000;
  * of idle schedules, so a scheduler keeps no `AbortController` between its runs.
  */
 export class Scheduler implements Schedule {
+  /** All schedules share these methods, whereas each would have its own closures. */
+  static readonly #Followed = class implements FollowedSchedule {
+    readonly client: FollowedSchedule["client"];
+    readonly prefix: string;
+    readonly #scheduler: Scheduler;
+
+    constructor(scheduler: Scheduler) {
+      this.client = scheduler.#setup.ports.client;
+      this.prefix = scheduler.#setup.prefix;
+      this.#scheduler = scheduler;
+    }
+
+    onChange(): void {
+      this.#scheduler.#abortIfRunIsGone();
+      if (this.#scheduler.#backoff === undefined) this.#scheduler.#wake?.();
+    }
+
+    outlasts(error: unknown): boolean {
+      return this.#scheduler.#outlasts("watching", error);
+    }
+
+    onLive(): void {
+      this.#scheduler.#setup.health.recovered("watching");
+    }
+
+    onFailure(error: unknown): void {
+      this.#scheduler.#fail(error);
+    }
+
+    onNoWatch(error: EngineError): void {
+      this.#scheduler.#setup.reports.failed("watching (runs may start late)", error);
+    }
+  };
+
   readonly #setup: SchedulerSetup;
   readonly #followed: FollowedSchedule;
   readonly #ended = new LazySignal();
@@ -90,23 +124,12 @@ export class Scheduler implements Schedule {
   readonly #onAbort = (): void => void this.close();
 
   constructor(setup: SchedulerSetup) {
-    const { ports, prefix, signal } = setup;
+    const { ports, signal } = setup;
     const { client } = ports;
     signal?.throwIfAborted();
     this.#setup = setup;
     this.#keys = new RunKeys(setup);
-    this.#followed = {
-      client,
-      prefix,
-      onChange: () => {
-        this.#abortIfRunIsGone();
-        if (this.#backoff === undefined) this.#wake?.();
-      },
-      outlasts: (error) => this.#outlasts("watching", error),
-      onLive: () => setup.health.recovered("watching"),
-      onFailure: (error) => this.#fail(error),
-      onNoWatch: (error) => setup.reports.failed("watching (runs may start late)", error),
-    };
+    this.#followed = new Scheduler.#Followed(this);
     followersOf(client).add(this.#followed);
     signal?.addEventListener("abort", this.#onAbort, { once: true });
     // The shared watch belongs to another client, so it does not end with this one.
