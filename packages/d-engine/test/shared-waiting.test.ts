@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { acquireLock } from "@d-engine/coordination";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFailed } from "vitest";
 import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { SharedEngine } from "../src/index.js";
+import { keptLines } from "./backup-tools.js";
 import { capture } from "./captured-io.js";
 import { scratchFolder } from "./engine-processes.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
@@ -32,7 +33,10 @@ describe("a guest", () => {
     const dataDir = join(scratchFolder(), "data");
     await using processes = new SharedProcesses(dataDir, small);
     const [host, successor] = [await startIdle(processes), await startIdle(processes)];
+    const { lines, logger } = keptLines();
+    onTestFailed(() => console.error(lines, processes.errors, successor.signalCode));
     await using guest = await SharedEngine.start(dataDir, {
+      logger,
       mayHost: false,
       requestTimeoutMs: 2_500,
     });

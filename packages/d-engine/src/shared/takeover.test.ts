@@ -6,7 +6,7 @@ import { Takeover } from "./takeover.js";
 const candidate = { pid: 7, program: "app", silentMs: Infinity, readsRenewalFiles: true };
 const holder = { ...candidate, sinceMs: 1, silentMs: 0 };
 
-function begun(successor: Successor | undefined) {
+function begun(successor: Successor | Error | undefined) {
   const clock = new VirtualClock();
   const world = { successor, isServed: false, checks: 0, warnings: [] as string[] };
   const takeover = new Takeover({
@@ -15,6 +15,7 @@ function begun(successor: Successor | undefined) {
     dataDir: "./data",
     findSuccessor: async () => {
       world.checks += 1;
+      if (world.successor instanceof Error) throw world.successor;
       return world.successor;
     },
     isServed: async () => world.isServed,
@@ -44,6 +45,14 @@ describe("Takeover", () => {
     expect(await isWaitingAfter(100)).toBe(true);
     expect([await isWaitingAfter(100_000), takeover.pausedMs]).toEqual([false, 0]);
     expect(takeover.allowsRenewalFiles).toBe(false);
+    world.successor = candidate;
+    expect(await isWaitingAfter(2_000)).toBe(true);
+  });
+
+  it("says once why it cannot look for a successor, and keeps looking", async () => {
+    const { world, isWaitingAfter } = begun(new Error("EMFILE"));
+    expect(await isWaitingAfter(10_000)).toBe(false);
+    expect(world.warnings).toEqual([expect.stringMatching(/^cannot see .*data: .*EMFILE/)]);
     world.successor = candidate;
     expect(await isWaitingAfter(2_000)).toBe(true);
   });

@@ -92,12 +92,18 @@ export class Takeover {
   async #follow(signal: AbortSignal): Promise<void> {
     const { clock, logger, dataDir, findSuccessor, isServed } = this.#setup;
     let warnAtMs = this.#nowMs() + warnAfterMs;
+    let hasFailed = false;
     for (let isFirst = true; ; isFirst = false) {
       const delayMs = isFirst ? firstCheckMs : checkMs;
       await sleep(clock, delayMs, { signal, ref: false }).catch(() => undefined);
       if (signal.aborted) return;
-      // A directory that cannot be read shows no successor, so calls time out and report that.
-      const successor = await findSuccessor().catch(() => undefined);
+      // A directory that cannot be read shows no successor, so calls time out.
+      const successor = await findSuccessor().catch((error: unknown) => {
+        if (!hasFailed && !signal.aborted)
+          logger.warn(`cannot see whether a process is taking over ${dataDir}: ${String(error)}`);
+        hasFailed = true;
+        return undefined;
+      });
       const isOver = await isServed();
       if (signal.aborted) return;
       if (isOver) return this.end();
