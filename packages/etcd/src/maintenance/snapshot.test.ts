@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KV, Lease } from "@d-engine/proto/etcd";
+import { EngineError } from "@d-engine/core";
+import { KV, Lease, Maintenance } from "@d-engine/proto/etcd";
 import { beforeAll, describe, expect, it } from "vitest";
 import { Bed, type EtcdLike } from "../../test/bed.js";
 import { plain } from "../../test/comparable.js";
@@ -51,6 +52,19 @@ describe("a snapshot", () => {
     expect(keys).toEqual([...new Set(keys)].sort());
     expect(keys).toHaveLength(bed.running.store.keys);
     expect(reader.entries("no such bucket").next().done).toBe(true);
+  });
+
+  it("ends for a stalled reader when the node needs the disk space", async () => {
+    const stalled = await Bed.start();
+    const { clock, node } = stalled.running;
+    const errors: unknown[] = [];
+    const failed = (error: unknown) => void errors.push(error);
+    stalled.unread = [];
+    stalled.open(Maintenance.method.snapshot, () => undefined, { failed }).send({});
+    await clock.advanceUntil(() => stalled.unread?.length === 1);
+    node.driver.transferSpace.close(new EngineError("DISK_FULL", "no space"));
+    await clock.advance(10);
+    expect(errors).toMatchObject([{ status: "RESOURCE_EXHAUSTED" }]);
   });
 
   it("rejects a file with a missing or corrupt page", () => {

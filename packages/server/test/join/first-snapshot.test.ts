@@ -36,11 +36,11 @@ const instantClock: Clock = {
   },
 };
 
-function pull(storage: OpenedStorage, endpoint: string, warned: string[] = []) {
+function pull(storage: OpenedStorage, endpoint: string, warned: string[] = [], more = {}) {
   const say = () => undefined;
   const logger = { debug: say, info: say, warn: (line: string) => warned.push(line), error: say };
   const node = { storage, crc32, logger, clock: instantClock, dial: dialer() };
-  return pullFirstSnapshot({ ...node, endpoints: [endpoint] });
+  return pullFirstSnapshot({ ...node, ...more, endpoints: [endpoint] });
 }
 
 async function leader(): Promise<string> {
@@ -66,6 +66,17 @@ it("warns and starts without a snapshot when no member can send one", async () =
   const warned: string[] = [];
   expect(await pull(await opened(), "127.0.0.1:1", warned)).toBe(false);
   expect(warned.at(-1)).toMatch(/^starting without a snapshot; the leader will send one later: /);
+});
+
+it("pulls no snapshot that would use the disk's reserve", async () => {
+  const [storage, warned] = [await opened(), [] as string[]];
+  const state = {
+    disk: { freeBytes: () => 10_100, reserveBytes: 10_000 },
+    counts: { fileBytes: 0 },
+  };
+  expect(await pull(storage, await leader(), warned, { state })).toBe(false);
+  expect(warned.at(-1)).toContain("besides the disk's reserve");
+  expect(beginsEmpty(storage)).toBe(true);
 });
 
 it("fails startup after a disk error", async () => {
