@@ -1,10 +1,11 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { queue } from "@d-engine/jobs";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { checkHealth } from "../src/console.js";
-import { SharedEngine } from "../src/index.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { command, keptLines, restoredKeys } from "./backup-tools.js";
 
 let folder: string;
@@ -39,6 +40,52 @@ it("a deploy that overlaps an idle worker is no fork", async () => {
   await next.admin.backUp();
   expect((await checkHealth(next)).problems).toEqual([]);
   expect(await restored("third")).toBe("a,b");
+});
+
+it("the statistics that a closing worker stores are no fork", async () => {
+  await using old = await started("old");
+  const mails = queue(old.client(), "mails");
+  const worker = mails.work(async () => undefined);
+  await mails.add({});
+  await expect.poll(async () => (await mails.counts()).completed).toBe(1);
+  await old.admin.backUp();
+  await using next = await started("next", "order");
+  await worker.close();
+  expect((await mails.history()).filter(({ completed }) => completed > 0)).toHaveLength(1);
+  await old.close();
+  await next.admin.backUp();
+  expect(await restored("third")).toContain("order");
+});
+
+it("a restored cluster competes only once it has been written to", async () => {
+  await using live = await started("live", "a");
+  const listen = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const initialCluster = { 1: listen[0]!, 2: listen[1]! };
+  const members = [1, 2].map((nodeId) => ({ nodeId, dataDir: at(`${nodeId}`), initialCluster }));
+  for (const { nodeId, dataDir } of members) {
+    const flags = ["--node-id", `${nodeId}`, "--initial-cluster", `1=${listen[0]},2=${listen[1]}`];
+    const restore = ["snapshot", "restore", at("backups"), "--data-dir", dataDir, ...flags];
+    const { code, err } = await command({}, ...restore);
+    expect(code, err).toBe(0);
+  }
+  const start = (index: number) =>
+    EmbeddedEngine.start({
+      ...members[index]!,
+      listen: listen[index],
+      clusterSecret: "s".repeat(32),
+      backupTo: at("backups"),
+      logger: keptLines().logger,
+    });
+  await using drill = await start(0);
+  await using _ = await start(1);
+  await drill.waitReady({ timeoutMs: 20_000 });
+  await drill.admin.backUp();
+  await live.client().put("b", "");
+  await live.admin.backUp();
+  expect(await restored("x")).toBe("a,b");
+  await drill.client().put("c", "");
+  await drill.admin.backUp();
+  await expect(started("y")).rejects.toThrow("more than one store");
 });
 
 it("both sides of a fork report it, and one command settles it", async () => {

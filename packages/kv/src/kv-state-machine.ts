@@ -430,6 +430,12 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.leases.expiries.has(revision);
   }
 
+  /** Returns where a restored cluster is known to have jumped from `revision`, if it has. @internal */
+  jumpFrom(revision: number): number | undefined {
+    const { skipped } = this.#store;
+    return skipped?.after === revision ? skipped.upTo : undefined;
+  }
+
   /** Returns the events of a revision that is complete and not compacted, unread. @internal */
   eventsOf(revision: number): RevisionEvents {
     return this.#store.history.eventsOf(revision);

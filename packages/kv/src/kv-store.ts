@@ -40,6 +40,8 @@ export class KvStore implements LeaseStore {
   readonly sessions: SessionTable;
   /** Users and roles. */
   auth: AuthState;
+  /** The revisions that `skipTo` has passed over in this process. Not part of the replicated data. */
+  skipped: { readonly after: number; readonly upTo: number } | undefined;
   readonly #tree: Tree;
   readonly #next = new RecordParts();
   readonly #previous = new RecordParts();
@@ -165,6 +167,7 @@ export class KvStore implements LeaseStore {
   /** Moves a store without events forward to `revision`, and compacts everything before that. */
   skipTo(revision: number): void {
     if (revision <= this.#revision || this.history.oldestEventRevision <= this.#revision) return;
+    this.skipped = { after: this.#revision, upTo: revision };
     this.#revision = revision;
     this.history.skipTo(revision);
   }

@@ -142,6 +142,11 @@ describe("a restored store", () => {
       competes: false,
       make: (store: BackedUpStore) => store.put("worker", "", 1),
     },
+    ...[
+      { change: "_coordination/bullmq/mails/history/3", competes: false },
+      { change: "_coordination/jobs/mails/job/history/3", competes: true },
+      { change: "orders/history/3", competes: true },
+    ].map((one) => ({ ...one, make: (store: BackedUpStore) => store.put(one.change) })),
     {
       change: "expiry",
       competes: false,

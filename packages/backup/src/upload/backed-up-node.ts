@@ -23,7 +23,7 @@ export interface BackedUpNode {
   opening(): AppliedState;
   /**
    * Whether a revision in (`after`, `upTo`] may have changed what a restore brings back. Keys with
-   * a lease do not count, and neither does expiry.
+   * a lease do not count, and neither do expiry and the statistics of queues.
    */
   hasWrites(after: number, upTo: number): boolean;
   /** Whether the store has a damaged page, so that no full backup can be taken. */

@@ -3,13 +3,15 @@ import { type KvEvent, type KvStateMachine, visibleLease } from "@d-engine/kv";
 
 /** Reading this many events blocks the event loop for a few milliseconds. */
 const eventsMax = 2_048;
+/** A worker stores the figures for its queue's charts seconds after the jobs, or when it closes. */
+const statisticsKey = /^_coordination\/(?:jobs|bullmq)\/[^/]+\/history\/\d$/;
 
 /** Implements `BackedUpNode.hasWrites`. If the history cannot tell, the answer is yes. */
-export function hasWrites(store: KvStateMachine, after: number, upTo: number): boolean {
+export function hasWrites(store: KvStateMachine, from: number, upTo: number): boolean {
+  const after = store.jumpFrom(from) ?? from;
   let [left, isFound] = [eventsMax, upTo - after > eventsMax];
-  const visit = ({ record, previous }: KvEvent): boolean => {
-    isFound =
-      left-- === 0 || [record, previous].some((one) => one && visibleLease(one.lease) === 0);
+  const visit = (event: KvEvent): boolean => {
+    isFound = left-- === 0 || isWrite(event);
     return !isFound;
   };
   try {
@@ -21,4 +23,9 @@ export function hasWrites(store: KvStateMachine, after: number, upTo: number): b
     throw error;
   }
   return isFound;
+}
+
+function isWrite({ key, record, previous }: KvEvent): boolean {
+  if (statisticsKey.test(key)) return false;
+  return [record, previous].some((one) => one && visibleLease(one.lease) === 0);
 }
