@@ -44,6 +44,8 @@ export class BackedUpStore {
   author = "aaaaaaaa";
   place = (++stores).toString(16).padStart(8, "0");
   isDamaged = false;
+  /** The index of a log entry that cannot be read. */
+  damagedEntry = -1;
   /** How far this machine's wall clock is ahead of the target's. */
   skewMs = 0;
   scheduler: BackupScheduler;
@@ -213,6 +215,7 @@ export class BackedUpStore {
       lastApplied: () => machine.lastApplied,
       readLog: async (from, to) => {
         const indexes = Array.from({ length: Math.min(to - from, 7) }, (_, at) => from + at);
+        if (indexes.includes(this.damagedEntry)) return undefined;
         return this.#log.has(from) ? indexes.map((index) => this.#log.get(index)!) : undefined;
       },
       logBytesAfter: () => 0,

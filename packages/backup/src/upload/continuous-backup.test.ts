@@ -26,6 +26,17 @@ async function spansOf({ target, clusterId }: BackedUpStore): Promise<string[]> 
 }
 
 describe("continuous backup", () => {
+  it.each([0, 3])("gets past a damaged log entry that %i entries follow", async (later) => {
+    const store = await withPieces(1);
+    store.put();
+    store.damagedEntry = store.machine.lastApplied;
+    for (let count = 0; count < later; count++) store.put();
+    await store.backUp();
+    store.put();
+    await store.backUp();
+    expect(await spansOf(store)).toEqual(["1-2", `${3 + later}-${4 + later}`]);
+  });
+
   it.each([10_000, 1_000])("uploads a write after half of a lag of %i ms", async (backupLagMs) => {
     const store = await withPieces(0, { backupLagMs });
     expect([await store.after(1, 1), await store.after(backupLagMs / 2 - 1, 1)]).toEqual(["", ""]);

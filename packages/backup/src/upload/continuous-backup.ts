@@ -13,7 +13,7 @@ import {
 import { readPiece, writePiece } from "../targets/backup-source.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import { cutPiece, PIECE_BYTES_MAX, positionAt } from "./cut-piece.js";
+import { cutPiece, PIECE_BYTES_MAX, positionAt, startAt } from "./cut-piece.js";
 import type { AppliedState, WriteMark, WriteTimes } from "./write-times.js";
 
 export interface ContinuousBackupSetup {
@@ -64,6 +64,8 @@ export class ContinuousBackup {
   readonly #bodies = new Map<StoredPiece, Uint8Array>();
   /** Whether the target has ever lost an object. It may then lack writes of any age. */
   #hasLostData = false;
+  /** No series that ends at or before this entry can be continued. */
+  #unreadableAfter = -1;
 
   constructor(setup: ContinuousBackupSetup) {
     this.#setup = setup;
@@ -131,6 +133,7 @@ export class ContinuousBackup {
       if (base.name === this.#damaged || start.isEncrypted !== key.isSet) continue;
       const chain = { base, start, pieces: store.piecesAfter(base) };
       const end = endOf(chain);
+      if (end.index <= this.#unreadableAfter) continue;
       if ((await positionAt(node, end.index))?.tag !== end.tag) continue;
       try {
         // Only a download shows that the key is still the same.
@@ -157,7 +160,7 @@ export class ContinuousBackup {
   async follow(target: BackupTarget, base: StoredBackup, index: number, before?: ChainEnd) {
     const { node, key } = this.#setup;
     const kept = before?.chain === this.#chain ? before : undefined;
-    const position = kept?.position ?? (await positionAt(node, index));
+    const position = kept?.position ?? (await startAt(node, index));
     if (position === undefined) {
       const message = `the log was purged while ${target.describe(base.name)} was being uploaded`;
       throw new EngineError(
@@ -184,7 +187,10 @@ export class ContinuousBackup {
       if (from.index >= goal.index || compareProgress(goal, saved) <= 0) return;
       const cut = await cutPiece(node, from.index, times.after(from.index), signal);
       if (chain !== this.#chain) return;
-      if (cut === undefined) return this.#lose(`the log no longer has entry ${from.index + 1}`);
+      if (cut === undefined) {
+        this.#unreadableAfter = from.index;
+        return this.#lose(`the log no longer has entry ${from.index + 1}`);
+      }
       const { body, to, reached = saved } = cut;
       const isTransient =
         reached.index === to.index &&

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import type { Entry } from "@d-engine/core";
 import { isSystemCommand } from "@d-engine/node";
 import type { LogPosition } from "../format/backup-name.js";
@@ -63,6 +63,20 @@ export async function positionAt(
 ): Promise<LogPosition | undefined> {
   const entries = index > node.lastApplied() ? undefined : await node.readLog(index, index + 1, 1);
   return entries && positionOf(entries[0]!);
+}
+
+/**
+ * Like `positionAt`, for a new series. That needs only the entries after `index`, unless another
+ * member has to compare the position with its own log.
+ */
+export async function startAt(
+  node: Pick<BackedUpNode, "readLog" | "lastApplied" | "isAlone">,
+  index: number,
+): Promise<LogPosition | undefined> {
+  const position = await positionAt(node, index);
+  if (position !== undefined || !node.isAlone()) return position;
+  const hasRest = index === node.lastApplied() || (await positionAt(node, index + 1)) !== undefined;
+  return hasRest ? { index, tag: randomBytes(4).toString("hex") } : undefined;
 }
 
 function positionOf({ index, term, payload }: Entry): LogPosition {

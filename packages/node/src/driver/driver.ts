@@ -424,6 +424,11 @@ export class Driver<Result> {
     return this.#log.read(from, to, bytesMax);
   }
 
+  /** See `Snapshots.replaceLog`. @internal */
+  replaceLog(): Promise<void> {
+    return this.#parts.snapshots.replaceLog();
+  }
+
   /** See `LogStore.bytesAfter`. @internal */
   logBytesAfter(index: LogIndex): number {
     return this.#log.bytesAfter?.(index) ?? 0;

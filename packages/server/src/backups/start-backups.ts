@@ -10,19 +10,13 @@ import {
   targetOpener,
 } from "@d-engine/backup/internal";
 import { sealedBackup } from "@d-engine/client/internal";
-import {
-  EngineError,
-  isEngineError,
-  type Logger,
-  type LogIndex,
-  silentLogger,
-  sleep,
-} from "@d-engine/core";
+import { EngineError, type Logger, type LogIndex, silentLogger, sleep } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { type FileSystem, IDENTITY_NAME, naming, originOf } from "@d-engine/storage/internal";
 import type { StartedKvNode } from "../start-kv-node.js";
 import type { BackupTap } from "./backup-tap.js";
+import { logReader } from "./read-log.js";
 
 const pieceBytes = 256 * 1024;
 /** The least that a snapshot adds to the key and value of a record. */
@@ -68,8 +62,9 @@ export function startBackups(
   }
   const spareBytes = () => driver.transferSpace.spareBytes;
   const dataDisk = dataDir === undefined ? undefined : { path: dataDir, spareBytes };
+  const readLog = logReader(driver, backupLogger(logger));
   const scheduler = new BackupScheduler({
-    node: { ...backedUpNode(node, instances, tap), place },
+    node: { ...backedUpNode(node, instances, tap), place, readLog },
     settings,
     openTarget: targetOpener(settings, { logger: backupLogger(logger), dataDisk }),
     clock: nodeClock,
@@ -120,7 +115,7 @@ function backedUpNode(
   node: KvNode,
   instances: StartedKvNode["instances"],
   tap: BackupTap,
-): Omit<BackedUpNode, "place"> {
+): Omit<BackedUpNode, "place" | "readLog"> {
   const { driver, store } = node;
   const { clusterId, instanceId, origin } = driver.identity;
   const author = authorOf(instanceId);
@@ -161,16 +156,8 @@ function backedUpNode(
       }
     },
     lastApplied: () => store.lastApplied,
-    readLog: (from, to, bytesMax) =>
-      driver.readLog(from as LogIndex, to as LogIndex, bytesMax).catch(unlessLost),
     logBytesAfter: (index) => driver.logBytesAfter(index as LogIndex),
   };
-}
-
-/** The entries have been purged, or their segment is damaged. A full backup needs neither. */
-function unlessLost(error: unknown): undefined {
-  if (!isEngineError(error, "INVALID_REQUEST") && !isEngineError(error, "DATA_CORRUPTION"))
-    throw error;
 }
 
 /** An instance id can serve as a member's credential, so names hold only a short hash of it. */

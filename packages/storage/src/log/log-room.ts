@@ -53,12 +53,13 @@ export class LogRoom {
   }
 
   /**
-   * Whether it is worth leaving a large current segment early, and safe. The prepared segment is the
-   * reserve for a full disk, so another one must fit (rule: disk-full).
+   * Whether it is worth leaving a large or damaged segment early, and safe. The prepared segment is
+   * the reserve for a full disk, so another one must fit (rule: disk-full).
    */
   get mayLeaveSegment(): boolean {
     const { segmentBytesMin } = this.#context;
-    if (this.#map.current.bytes <= segmentBytesMin) return false;
+    const { bytes, isDamaged } = this.#map.current;
+    if (bytes <= segmentBytesMin && !isDamaged) return false;
     this.#measuredMs = Number.NEGATIVE_INFINITY;
     return this.#measure() >= segmentBytesMin;
   }

@@ -220,6 +220,13 @@ export class Snapshots {
     return this.#parts?.releaser.release() ?? Promise.reject(unsupported());
   }
 
+  /** Saves the state and purges the log, so that a start need not read a damaged segment. */
+  async replaceLog(): Promise<void> {
+    if (this.#parts === undefined) throw unsupported();
+    const { releaser, maker } = this.#parts;
+    await releaser.replaceLog(() => (this.#paged?.checkpointer ?? maker).save());
+  }
+
   /** Freezes everything applied so far. The caller must release the result. */
   freeze(): FrozenSnapshot {
     if (this.#parts === undefined) throw unsupported();

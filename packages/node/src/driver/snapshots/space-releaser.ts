@@ -59,6 +59,17 @@ export class SpaceReleaser {
     return run;
   }
 
+  /** Releases only the log, after `save` has made the applied state durable without it. */
+  replaceLog(save: () => Promise<unknown>): Promise<void> {
+    const run = this.#ended.then(async () => {
+      await this.#shrink();
+      await save();
+      await this.#releaseLog();
+    });
+    this.#ended = Promise.allSettled([run]);
+    return run;
+  }
+
   /** Call it periodically. On a full disk, the log keeps no spare files and no unneeded tail. */
   check(isDiskFull: boolean): void {
     const { checkpoints, purger, logger } = this.#setup;

@@ -1,0 +1,42 @@
+import type { BackedUpNode } from "@d-engine/backup/internal";
+import { isEngineError, type Logger, type LogIndex } from "@d-engine/core";
+import type { KvNode } from "@d-engine/node";
+
+/**
+ * Implements `BackedUpNode.readLog`. A damaged entry would fail the next start. It has been applied,
+ * so the running node can still save its effect and remove it (rule: damage-stays-reported).
+ */
+export function logReader(
+  driver: Pick<KvNode["driver"], "readLog" | "replaceLog">,
+  logger: Pick<Logger, "error">,
+): BackedUpNode["readLog"] {
+  return async (from, to, bytesMax) => {
+    const read = () =>
+      driver.readLog(from as LogIndex, to as LogIndex, bytesMax).catch(unlessPurged);
+    try {
+      return await read();
+    } catch (error) {
+      if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
+      const outcome = await driver
+        .replaceLog()
+        .then(read)
+        .then(() => "No data is lost, and the store no longer needs this file", stillNeeded);
+      logger.error(`${findingOf(error)}. ${outcome}. Check the disk for faults`);
+      return undefined;
+    }
+  };
+}
+
+function unlessPurged(error: unknown): undefined {
+  if (!isEngineError(error, "INVALID_REQUEST")) throw error;
+}
+
+function stillNeeded(error: Error): string {
+  const cause = isEngineError(error, "DATA_CORRUPTION") ? "" : ` (${error.message})`;
+  return `The file cannot be removed yet${cause}, so the next start may need "d-engine repair"`;
+}
+
+/** Leaves out the advice, which is meant for a node that does not start. */
+function findingOf({ message }: Error): string {
+  return message.replace(/; acknowledged writes may be lost.*|[;:] run 'd-engine repair'.*/, "");
+}
