@@ -40,7 +40,7 @@ export class KvStore implements LeaseStore {
   readonly sessions: SessionTable;
   /** Users and roles. */
   auth: AuthState;
-  /** The revisions that `skipTo` has passed over in this process. Not part of the replicated data. */
+  /** The last jump of `skipTo` in this process. It is neither stored nor replicated. */
   skipped: { readonly after: number; readonly upTo: number } | undefined;
   readonly #tree: Tree;
   readonly #next = new RecordParts();

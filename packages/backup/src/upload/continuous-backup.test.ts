@@ -26,6 +26,24 @@ async function spansOf({ target, clusterId }: BackedUpStore): Promise<string[]> 
 }
 
 describe("continuous backup", () => {
+  it("stays one line if the next leader can read an entry that was damaged", async () => {
+    const store = await withPieces(1);
+    store.author = "bbbbbbbb";
+    store.start();
+    await store.backUp();
+    store.put();
+    store.damagedEntry = store.machine.lastApplied;
+    await store.backUp();
+    store.damagedEntry = -1;
+    store.author = "aaaaaaaa";
+    store.start();
+    for (const revision of [4, 5, 6]) {
+      await store.after(revision === 6 ? 3 * hour : 0, 1);
+      await store.backUp();
+      expect(await store.load()).toMatchObject({ revision, backup: { line: store.clusterId } });
+    }
+  });
+
   it.each([0, 3])("gets past a damaged log entry that %i entries follow", async (later) => {
     const store = await withPieces(1);
     store.put();

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from "node:crypto";
+import { createHash } from "node:crypto";
 import type { Entry } from "@d-engine/core";
 import { isSystemCommand } from "@d-engine/node";
 import type { LogPosition } from "../format/backup-name.js";
@@ -65,18 +65,18 @@ export async function positionAt(
   return entries && positionOf(entries[0]!);
 }
 
-/**
- * Like `positionAt`, for a new series. That needs only the entries after `index`, unless another
- * member has to compare the position with its own log.
- */
+/** The tag of an entry that was no longer in the log. No log can be compared with it. */
+export const UNKNOWN_TAG = "00000000";
+
+/** Like `positionAt`, for a new series, which needs only the entries after `index`. */
 export async function startAt(
-  node: Pick<BackedUpNode, "readLog" | "lastApplied" | "isAlone">,
+  node: Pick<BackedUpNode, "readLog" | "lastApplied">,
   index: number,
 ): Promise<LogPosition | undefined> {
   const position = await positionAt(node, index);
-  if (position !== undefined || !node.isAlone()) return position;
+  if (position !== undefined) return position;
   const hasRest = index === node.lastApplied() || (await positionAt(node, index + 1)) !== undefined;
-  return hasRest ? { index, tag: randomBytes(4).toString("hex") } : undefined;
+  return hasRest ? { index, tag: UNKNOWN_TAG } : undefined;
 }
 
 function positionOf({ index, term, payload }: Entry): LogPosition {

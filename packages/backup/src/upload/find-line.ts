@@ -6,7 +6,7 @@ import { type Catalog, StoredLine } from "../catalog/stored-line.js";
 import { isDescent, Succession } from "../catalog/succession.js";
 import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
 import type { BackedUpNode } from "./backed-up-node.js";
-import { positionAt } from "./cut-piece.js";
+import { positionAt, UNKNOWN_TAG } from "./cut-piece.js";
 
 /** The line under which a store uploads. */
 export interface FoundLine {
@@ -113,7 +113,7 @@ async function findEnd(line: StoredLine, node: BackedUpNode): Promise<LineEnd> {
   if (position === undefined) return "unknown";
   if (position.index > opening.index) return "differs";
   const own = await positionAt(node, position.index);
-  if (own === undefined) return "unknown";
+  if (own === undefined || position.tag === UNKNOWN_TAG) return "unknown";
   return own.tag === position.tag ? "held" : "differs";
 }
 

@@ -52,7 +52,7 @@ describe("Takeover", () => {
   it("says once why it cannot look for a successor, and keeps looking", async () => {
     const { world, isWaitingAfter } = begun(new Error("EMFILE"));
     expect(await isWaitingAfter(10_000)).toBe(false);
-    expect(world.warnings).toEqual([expect.stringMatching(/^cannot see .*data: .*EMFILE/)]);
+    expect(world.warnings).toEqual([expect.stringMatching(/^cannot check .*data: .*EMFILE/)]);
     world.successor = candidate;
     expect(await isWaitingAfter(2_000)).toBe(true);
   });

@@ -100,7 +100,7 @@ export class Takeover {
       // A directory that cannot be read shows no successor, so calls time out.
       const successor = await findSuccessor().catch((error: unknown) => {
         if (!hasFailed && !signal.aborted)
-          logger.warn(`cannot see whether a process is taking over ${dataDir}: ${String(error)}`);
+          logger.warn(`cannot check whether a process is taking over ${dataDir}: ${String(error)}`);
         hasFailed = true;
         return undefined;
       });

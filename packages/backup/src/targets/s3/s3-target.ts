@@ -8,7 +8,7 @@ import { S3Error } from "./s3-error.js";
 import { elements, escaped, textOf } from "./xml.js";
 
 /**
- * S3 takes up to 10,000 parts of 5 MiB to 5 GiB, and some services require equal sizes. The
+ * S3 allows at most 10,000 parts of 5 MiB to 5 GiB, and some services require equal sizes. The
  * size of a backup is only an estimate, so the parts leave room for eight times as much, and for at
  * least 43 GiB. Only beyond that do they grow.
  */
