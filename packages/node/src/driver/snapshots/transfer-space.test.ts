@@ -53,6 +53,27 @@ describe("TransferSpace", () => {
     expect(now.free).toBe(left);
   });
 
+  it.each([
+    { files: "being purged", free: 200, log: -100, written: 0 },
+    { files: "being purged on a full disk", free: 100, log: -100, written: 0 },
+    { files: "being written", free: 235, log: 0, written: 20 },
+  ])("does not blame the reader for the node's files $files", ({ free, log, written }) => {
+    const { now, setup, tracked } = transferOn(free);
+    setup.log.bytes += log * MIB;
+    now.free -= written;
+    for (let sent = 0; sent < 300; sent++) tracked.sent(MIB);
+    expect(now.canceled).toEqual([]);
+  });
+
+  it.each([0, 100])("stops a late copy above the reserve, after a purge of %i MiB", (purged) => {
+    const { now, setup, tracked } = transferOn(220);
+    setup.log.bytes -= purged * MIB;
+    now.free += purged;
+    for (tracked.sent(MIB); now.canceled.length === 0 && now.free > 0; tracked.sent(MIB))
+      now.free--;
+    expect(now.free).toBe(199);
+  });
+
   it("cancels a reader that has stalled for ten minutes, if it pins files", () => {
     const { now, space, tracked } = transferOn(10_000);
     const after = (ticks: number): string[] => {

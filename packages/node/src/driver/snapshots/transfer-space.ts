@@ -30,8 +30,8 @@ export interface TrackedTransfer {
 }
 
 interface Usage {
-  /** The value of `#availableBytes` at the start. */
-  readonly availableBytes: number;
+  /** The values of `#availableBytes` and `headroomBytes` at the start. */
+  readonly start: { readonly availableBytes: number; readonly headroomBytes: number };
   sentBytes: number;
   uncheckedBytes: number;
   idleTicks: number;
@@ -61,8 +61,11 @@ export class TransferSpace {
   }
 
   track(transfer: Transfer): TrackedTransfer {
-    const availableBytes = this.#availableBytes;
-    const usage = { availableBytes, sentBytes: 0, uncheckedBytes: 0, idleTicks: 0 };
+    const start = {
+      availableBytes: this.#availableBytes,
+      headroomBytes: headroomBytes(this.#setup),
+    };
+    const usage = { start, sentBytes: 0, uncheckedBytes: 0, idleTicks: 0 };
     this.#transfers.set(transfer, usage);
     return {
       sent: (bytes) => {
@@ -82,15 +85,13 @@ export class TransferSpace {
   check(): void {
     if (this.#transfers.size === 0 || this.spareBytes >= 0) return;
     const negligibleBytes = this.#marginBytes * negligibleShare;
-    for (const [transfer, { availableBytes, sentBytes }] of this.#transfers) {
+    for (const [transfer, usage] of this.#transfers) {
       const pinnedBytes = transfer.pinnedBytes();
-      // The node cannot know where a reader stores the bytes, but it sees its disk fill as it sends.
-      const isCopiedHere = availableBytes - this.#availableBytes >= sentBytes / 2;
       if (pinnedBytes > negligibleBytes) {
         const why = `it kept ${mib(pinnedBytes)} of old data on a nearly full disk`;
         this.#cancel(transfer, "DISK_FULL", `${why}; free disk space, or read it faster`);
-      } else if (sentBytes > negligibleBytes && isCopiedHere) {
-        const why = `its first ${mib(sentBytes)} have nearly filled the disk of the data directory`;
+      } else if (this.#isCopiedHere(usage, negligibleBytes)) {
+        const why = `its first ${mib(usage.sentBytes)} have nearly filled the disk of the data directory`;
         this.#cancel(transfer, "DISK_FULL", `${why}; save it to another disk, or free disk space`);
       }
     }
@@ -109,6 +110,18 @@ export class TransferSpace {
   close(error: EngineError): void {
     for (const transfer of this.#transfers.keys()) transfer.cancel(error);
     this.#transfers.clear();
+  }
+
+  /**
+   * The node cannot know where a reader stores the bytes, but it sees its disk fill as it sends. Its
+   * own files look the same while they are written or deleted. So the free space must really have
+   * shrunk, by a third of the headroom.
+   */
+  #isCopiedHere({ start, sentBytes }: Usage, negligibleBytes: number): boolean {
+    const leftBytes = headroomBytes(this.#setup);
+    const foreignBytes = start.availableBytes - this.#availableBytes;
+    const copiedBytes = Math.min(sentBytes, foreignBytes, start.headroomBytes - leftBytes);
+    return foreignBytes >= sentBytes / 2 && copiedBytes > Math.max(negligibleBytes, leftBytes / 2);
   }
 
   get #marginBytes(): number {
