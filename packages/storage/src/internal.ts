@@ -32,6 +32,7 @@ export { withRecordedDamage } from "./node/recorded-damage.js";
 export { replaceFileSync } from "./node/replace-file.js";
 export { fitsSocket } from "./node/socket-path.js";
 export { thisMachine } from "./node/this-machine.js";
+export { decodeRoot } from "./pages/root-file.js";
 export { SCRATCH_FILES_FROM, SCRATCH_NAME } from "./pages/scratch-pages.js";
 export { correctBit } from "./repair/correct-bit.js";
 export type { StoredPages } from "./repair/stored-pages.js";

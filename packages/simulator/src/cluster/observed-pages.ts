@@ -18,8 +18,6 @@ export class ObservedPages implements PageStore {
   readonly crc32: PageStore["crc32"];
   /** Whether the node has been allowed to convert its directory. */
   mayConvert = false;
-  /** The page files of the newest root. */
-  rooted: readonly number[] = [];
   readonly #store: PageStore;
   readonly #watch: PagesWatch;
   #published: LogId | undefined;
@@ -34,6 +32,13 @@ export class ObservedPages implements PageStore {
   /** The checkpoint that a start would find after a power loss. */
   get durable(): LogId | undefined {
     return this.isConverted ? this.#published : undefined;
+  }
+
+  /** The page files of the newest root. One may hold only the root's copy (seed 112479177017003). */
+  get rooted(): readonly number[] {
+    const { files } = this.#watch;
+    const root = this.newest && files.newestRoot;
+    return root === undefined ? [] : [...files.listedBy(root, this.crc32).keys()];
   }
 
   get isConverting(): boolean {
@@ -88,7 +93,6 @@ export class ObservedPages implements PageStore {
   ): Promise<void> {
     await this.#store.publish(lastIncluded, files, root);
     this.#published = lastIncluded;
-    this.rooted = files;
     if (this.isConverted) this.#watch.durable(lastIncluded);
   }
 

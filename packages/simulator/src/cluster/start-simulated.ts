@@ -143,7 +143,6 @@ async function observe(
       if (!process.alive) return;
       witness.restored(mirror, lastApplied);
       if (from === "checkpoint" && pages !== undefined && machine instanceof KvStateMachine) {
-        pages.rooted = [...machine.paged.forest.space.files.keys()];
         seen("checkpoint restored at start");
       } else if (node.driver === undefined) seen("state restored at start");
       setup.onState(node, machine);

@@ -1,3 +1,5 @@
+import type { Crc32 } from "@d-engine/storage";
+import { decodeRoot } from "@d-engine/storage/internal";
 import type { SimulatedDisk } from "@d-engine/storage/testing";
 import type { Prng } from "../prng.js";
 
@@ -39,6 +41,13 @@ export class PageFiles {
 
   get newestRoot(): string | undefined {
     return this.paths.filter((path) => path.endsWith(".root")).at(-1);
+  }
+
+  /** Returns the sizes of the page files that the root at `path` lists, by their numbers. */
+  listedBy(path: string, crc32: Crc32): ReadonlyMap<number, number> {
+    const bytes = new Uint8Array(this.#disk.fileAt(path).size);
+    this.readIntact(path, 0, bytes);
+    return decodeRoot(path, bytes, crc32).files;
   }
 
   get hasFlips(): boolean {
