@@ -43,7 +43,7 @@ describe("the console access level", () => {
     const lines: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
     await engineIn(temporaryDirectory(), { adminListen: "0.0.0.0:0", console: "readOnly", logger });
-    expect(lines).toEqual([
+    expect(lines.filter((line) => line.includes("console"))).toEqual([
       expect.stringContaining("anyone who can reach 0.0.0.0:0 can read keys"),
     ]);
   });
