@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { unescape as decodeUrl } from "node:querystring";
 import { EngineError } from "@d-engine/core";
+import { replacedFolderOf } from "./build-folder.js";
 
 /** Why a value cannot be what its user has meant. Neither text quotes it, or has a semicolon. */
 export interface Mistake {
@@ -111,12 +112,21 @@ export function refuseGarbledPath(directory: string): void {
 }
 
 /**
- * Refuses a mistyped directory, or warns of it if it exists. `name` is its name in messages.
+ * Refuses a mistyped directory, or warns of it if it exists. Also warns of a directory that a build
+ * would delete. `name` is its name in messages.
  *
  * @throws EngineError `INVALID_REQUEST`
  */
 export function checkTypedPath(directory: string, name: string): void {
   refuse(directory, name);
+  const replaced = replacedFolderOf(directory);
+  if (replaced !== undefined) {
+    warnOfMistake(
+      `YOUR DATA CAN BE DELETED by the next build or deploy: ${name} ${JSON.stringify(resolve(directory))} ` +
+        `is inside ${JSON.stringify(replaced)}. Stop the application, move the directory out of ` +
+        "that folder, and give its absolute path",
+    );
+  }
   const [found] = mistakesIn(directory);
   if (found === undefined) return;
   const what = `the local directory ${JSON.stringify(resolve(directory))}`;
