@@ -2,12 +2,19 @@
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
 export { newFrame, Task, underLock, withoutTaskFrames } from "./internal/call-frames.js";
+export { CopyGroup } from "./internal/copy-group.js";
 export { atDate } from "./internal/date-alarm.js";
+export {
+  isFrameworkBuild,
+  isFrameworkHelper,
+  isSkippedByBuild,
+} from "./internal/framework-build.js";
 export { LazySignal } from "./internal/lazy-signal.js";
 export { type Outage, outagesOf, PartHealth } from "./internal/part-health.js";
 export { isAccessError, isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";
 export { retryBackoff, spread } from "./internal/retry-backoff.js";
+export { registerCopy } from "./internal/running-copies.js";
 export { programDateMsOf, TestDate } from "./internal/test-date.js";
 export { settlesWithin, WaitBounds } from "./internal/waiting.js";
 export { describeHolder } from "./lock/break-lock.js";

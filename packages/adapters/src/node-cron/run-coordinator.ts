@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { claim, isClient } from "@d-engine/coordination/internal";
+import { claim, isClient, isSkippedByBuild } from "@d-engine/coordination/internal";
 import { keyOf } from "../entry-keys.js";
 import { TTL_MS_MAX } from "../expiry.js";
 import { claimPrefix } from "../prefix-claims.js";
@@ -63,6 +63,7 @@ export function runCoordinator(
   const keepMs = options?.keepMs ?? 3_600_000;
   return {
     shouldRun: (key, leaseMs) => {
+      if (isSkippedByBuild("a task of node-cron")) return Promise.resolve(false);
       // node-cron passes on a task's `distributedLease` without checking it.
       const ttlMs = Math.min(Math.max(Number(leaseMs) || 0, keepMs, keepMsMin), TTL_MS_MAX);
       return claim(client, keyOf(prefix, key), { ttlMs });

@@ -80,9 +80,15 @@ export async function runAsLeader<T>(
   const { signal: given, replace = false, onLost, ...rest } = options;
   const ended = new AbortController();
   let stopReason: unknown;
-  const stop = (reason: unknown): void => {
+  let onDone!: () => void;
+  const done = new Promise<void>((resolve) => {
+    onDone = resolve;
+  });
+  const stop = (reason: unknown): Promise<void> => {
     stopReason ??= reason;
+    forget();
     ended.abort(reason);
+    return done;
   };
   const forward = (): void => ended.abort(given?.reason);
   if (given?.aborted) forward();
@@ -110,6 +116,7 @@ export async function runAsLeader<T>(
     throw error;
   } finally {
     forget();
+    onDone();
     given?.removeEventListener("abort", forward);
   }
 }

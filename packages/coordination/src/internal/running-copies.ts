@@ -1,16 +1,22 @@
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { internalsOf, scopeOf } from "../recipe-ports.js";
+import { CopyGroup, type StopCopy } from "./copy-group.js";
+import { isSkippedByBuild } from "./framework-build.js";
 
-/** A schedule or leader task that runs until it is stopped. */
+/** A worker, schedule or leader task that runs until it is stopped. */
 export interface RunningCopy {
   readonly client: CoordinationClient;
   /** The kind and name, such as `schedule "cleanup"`. */
   readonly what: string;
-  /** Whether it takes the place of the copies that this process already runs. */
-  readonly replace: boolean;
-  /** Called when the engine closes or a newer copy replaces this one. */
-  readonly stop: (reason: EngineError) => void;
+  /** Whether it takes the place of the copies that this process already runs. Unset if it cannot. */
+  readonly replace?: boolean;
+  /** Whether the program evidently means to run it next to other copies. */
+  readonly isDeliberate?: boolean;
+  /** Copies with the same handler run the same code, so they are deliberate too. */
+  readonly handler?: unknown;
+  /** Called when the engine closes, when a newer copy replaces this one, and in a build. */
+  readonly stop: StopCopy;
 }
 
 interface Copies {
@@ -27,8 +33,14 @@ interface Copies {
  * the first. Both would keep running, the first with the old code. So a second copy either replaces
  * the first or causes a warning. Copies that are started together, as in a loop, are deliberate.
  */
-export function registerCopy(copy: RunningCopy): () => void {
+export function registerCopy(copy: RunningCopy, group = CopyGroup.current()): () => void {
   const { client, what, replace } = copy;
+  if (group?.signal.aborted || isSkippedByBuild(what)) {
+    // The caller is still being constructed. It cannot take any work this soon.
+    const reason = new EngineError("CLOSED", `${what} was started by a build or by replaced code`);
+    void Promise.resolve(reason).then(copy.stop);
+    return () => undefined;
+  }
   const stores = storesOfProcess();
   const store = internalsOf(client).storeKey ?? client;
   const byName = stores.get(store) ?? new Map<string, Copies>();
@@ -42,22 +54,33 @@ export function registerCopy(copy: RunningCopy): () => void {
       "CLOSED",
       `${what} was replaced by a newer copy in this process`,
     );
-    for (const { stop } of older) stop(reason);
-  } else if (copies.isSettled && !copies.hasWarned) {
+    for (const { stop } of older) void stop(reason);
+  } else if (copies.isSettled && !copies.hasWarned && !isDeliberate(copy, older, group)) {
     copies.hasWarned = true;
+    const option = replace === undefined ? "" : "pass { replace: true } to stop it, or ";
     process.emitWarning(
       `${what} was started again in this process, and both copies keep running. If a development ` +
-        "server reloaded the module, the old code runs too; pass { replace: true } to stop it",
+        `server reloaded the module, the old code runs too; ${option}use runInBackground from ` +
+        '"d-engine/framework"',
       { code: "D_ENGINE_DUPLICATE" },
     );
   }
   const forgetStop = scopeOf(client)?.onStop(copy.stop);
+  group?.add(copy.stop);
   return () => {
     forgetStop?.();
+    group?.delete(copy.stop);
     if (!copies.running.delete(copy) || copies.running.size > 0) return;
     byName.delete(what);
     if (byName.size === 0) stores.delete(store);
   };
+}
+
+function isDeliberate(copy: RunningCopy, older: RunningCopy[], group?: CopyGroup): boolean {
+  if (copy.isDeliberate) return true;
+  return older.every(
+    ({ handler, stop }) => (handler !== undefined && handler === copy.handler) || group?.has(stop),
+  );
 }
 
 function newCopies(): Copies {

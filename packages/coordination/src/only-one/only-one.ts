@@ -1,6 +1,7 @@
 import { declareCall, isFunction, isNumber, isOptions } from "@d-engine/client/internal";
 import { claim } from "../claim/claim.js";
 import type { CoordinationClient } from "../coordination-client.js";
+import { isSkippedByBuild } from "../internal/framework-build.js";
 import { positive } from "../map/map-options.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
@@ -101,7 +102,7 @@ export function onlyOne<Given extends readonly unknown[], Result>(
   };
   return async function (this: unknown, ...given) {
     // A timer may keep firing while the process shuts down.
-    if (scopeOf(client)?.stopReason !== undefined) return undefined;
+    if (scopeOf(client)?.stopReason !== undefined || isSkippedByBuild(what)) return undefined;
     return await runningOn(client, async () => {
       return (await isFirst(everyMs ?? intervalOf(this, options.withinMs)))
         ? await work(...given)

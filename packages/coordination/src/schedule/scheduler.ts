@@ -136,10 +136,13 @@ export class Scheduler implements Schedule {
     this.#forgetClient = internalsOf(client).onClose?.(() => {
       this.#end(new EngineError("CLOSED", `the client of ${setup.what} was closed`));
     });
-    const stop = (reason: unknown): void => this.#end(reason);
+    const stop = (reason: unknown): Promise<void> => {
+      this.#end(reason);
+      return this.#done;
+    };
     this.#forgetCopy = registerCopy({ client, what: setup.what, replace: setup.replace, stop });
     const closing = scopeOf(client)?.stopReason;
-    if (closing !== undefined) stop(closing);
+    if (closing !== undefined) this.#end(closing);
     this.#done = this.#run();
   }
 

@@ -173,6 +173,7 @@ const workChecks: FieldChecks<Omit<BatchOptions<unknown>, "size" | "waitMs">> = 
   onError: isFunction,
   onFailed: isFunction,
   backoff: isFunction,
+  replace: isBoolean,
 };
 const checkWorkArguments = declareCall("work", {
   handler: checkOf("a function, or the path or file: URL of a module", (value) => {

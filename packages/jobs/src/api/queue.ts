@@ -196,6 +196,7 @@ export class Queue<Data = unknown, Result = unknown> {
     return new QueueWorker(this.#store, {
       options: { ...options },
       handlers,
+      given: typeof handler === "function" ? handler : String(handler),
       check: this.#rules.check,
     });
   }
@@ -216,6 +217,7 @@ export class Queue<Data = unknown, Result = unknown> {
     return new QueueWorker(this.#store, {
       options: { ...options },
       handlers,
+      given: handler,
       check: this.#rules.check,
     });
   }

@@ -80,6 +80,16 @@ export interface WorkOptions<Data> {
    * @defaultValue false
    */
   readonly checkReplay?: boolean;
+  /**
+   * Whether to close the queue's other workers in this process, such as the one that a development
+   * server left running when it reloaded the module. Their running jobs may finish. Pass `false` if
+   * you mean to run several workers with different handlers.
+   *
+   * @example
+   * mails.work((job) => send(job.data), { replace: true });
+   * @defaultValue keeps the other workers, and warns once if they have another handler
+   */
+  readonly replace?: boolean;
 }
 
 /** Options for `workInBatches`. Here `concurrency` counts batches, not jobs. */

@@ -7,6 +7,7 @@ import {
   isPassing,
   PartHealth,
   type RecordChange,
+  registerCopy,
   scopeOf,
   settlesWithin,
 } from "@d-engine/coordination/internal";
@@ -39,6 +40,8 @@ import { WorkerReports } from "./worker-reports.js";
 interface WorkerSetup<Data> {
   readonly options: WorkOptions<Data>;
   readonly handlers: Handlers<Data>;
+  /** The function or file name that the program gave. */
+  readonly given: unknown;
   readonly check: Check<Data> | undefined;
 }
 
@@ -76,6 +79,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #cleanups: (() => void)[] = [];
   /** Ends a pause that a handler has asked for. */
   #resumption: Timer | undefined;
+  #forgetCopy: (() => void) | undefined;
   #isExchanging = false;
   #isTurnDeferred = false;
   /** Whether a closing worker still cares for jobs that may have been claimed without its hearing. */
@@ -221,11 +225,23 @@ export class QueueWorker<Data> implements Worker {
     const scope = scopeOf(client);
     const kept = clock.keepProcess?.();
     scope?.enter();
-    // Leave part of the engine's time for handing back the jobs that are still running.
-    const forgetStop = scope?.onStop((_, timeoutMs) => {
+    const stop = (timeoutMs: number): Promise<unknown> => {
       this.#health.close();
+      // Leave part of the time for handing back the jobs that are still running.
       this.#drain(Math.max(timeoutMs / 2, timeoutMs - RELEASE_TIMEOUT_MS));
+      return this.closed;
+    };
+    const { options, given } = this.#setup;
+    this.#forgetCopy = registerCopy({
+      client,
+      what: `the worker of queue ${JSON.stringify(this.#store.name)}`,
+      replace: options.replace ?? false,
+      isDeliberate: options.replace === false,
+      handler: given,
+      stop: (_, timeoutMs = closeTimeoutMs) => stop(timeoutMs),
     });
+    // A worker that is draining is no longer a copy, but must still keep the engine's deadline.
+    const forgetStop = scope?.onStop((_, timeoutMs) => void stop(timeoutMs));
     const forgetClose = internalsOf(client).onClose?.(() => {
       this.#health.close();
       this.#fail(new EngineError("CLOSED", "the worker's client was closed"));
@@ -506,6 +522,7 @@ export class QueueWorker<Data> implements Worker {
   #drain(timeoutMs: number): void {
     if (this.#state === "closed") return;
     if (this.#state === "running") this.#state = "draining";
+    this.#forgetCopy?.();
     this.#intake.withdraw();
     this.#setup.handlers.onDrain?.();
     this.#announce("isClosing", true);
@@ -544,6 +561,7 @@ export class QueueWorker<Data> implements Worker {
 
   #stop(error = this.#breakage): void {
     this.#state = "closed";
+    this.#forgetCopy?.();
     this.#exchanges.stop();
     this.#intake.stop();
     this.#cancellations.stop();

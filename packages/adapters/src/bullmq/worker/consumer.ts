@@ -1,5 +1,13 @@
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { isPassing, PartHealth, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
+import {
+  CopyGroup,
+  isPassing,
+  PartHealth,
+  registerCopy,
+  runningOn,
+  scopeOf,
+  settlesWithin,
+} from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { HistoryRecorder, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
@@ -57,6 +65,8 @@ export class Consumer {
   #history: HistoryRecorder | undefined;
   #forgetEngine: (() => void) | undefined;
   /** Whether the engine is closing or closed. BullMQ's worker then idles until it is closed too. */
+  /** Read at construction, because the worker registers later. */
+  readonly #group = CopyGroup.current();
   #isStopping = false;
   #listed: Promise<void> | undefined;
   #failure: unknown;
@@ -382,9 +392,17 @@ export class Consumer {
     const { store, queue, options } = this.#setup;
     const scope = scopeOf(store.client);
     if (scope?.stopReason !== undefined) throw scope.stopReason;
-    this.#forgetEngine = scope?.onStop((_, timeoutMs) => {
-      void scope.running(() => this.#stop(timeoutMs));
-    });
+    const stop = (_: unknown, timeoutMs = 0): Promise<void> => {
+      this.#forgetEngine?.();
+      return runningOn(store.client, () => this.#stop(timeoutMs));
+    };
+    const what = `the BullMQ worker of ${JSON.stringify(listedName(queue.qualifiedName))}`;
+    // Programs for BullMQ often have several workers, and no option could silence the warning.
+    const isDeliberate = process.env.NODE_ENV !== "development";
+    this.#forgetEngine = registerCopy(
+      { client: store.client, what, isDeliberate, stop },
+      this.#group,
+    );
     this.#health = new PartHealth(store.client, "bullmq", listedName(queue.qualifiedName));
     const presence: Presence = new Presence({
       client: store.client,
