@@ -24,6 +24,19 @@ import { minified } from "./shrink.mjs";
 const registry = readFileSync(new URL("registry.cjs", import.meta.url), "utf8");
 
 /**
+ * Next.js and Nitro deploy only the files that they can trace from the application's imports. This
+ * function, which nothing calls, leads them to our threads and the command line. Unlike a `require`,
+ * it does not make a bundler include them.
+ */
+const tracerHint = `function _$files() { const path = require("path"); return [${[
+  "cli",
+  "engine-worker",
+  "job-runner",
+  "tree-guard",
+].map((name) => `path.join(__dirname, "${name}.cjs")`)}]; }`;
+const tracedBy = /^(?:index|framework|jobs)\.cjs$/;
+
+/**
  * @param {readonly Module[]} modules
  * @param {Readonly<Record<string, string>>} renamed new specifiers for packages that stay external
  * @returns {Map<string, string>} the text of each file by its path
@@ -48,6 +61,7 @@ export function linkModules(modules, renamed = {}) {
       `const { load: _$, read: _$read } = require("${from}/registry.cjs");`,
       ...needed.map(([name]) => `if (!_$read("${name}")) require("${from}/${name}");`),
       ...eager.map(({ id }) => `_$(${id});`),
+      ...(tracedBy.test(path) ? [tracerHint] : []),
     ];
     files.set(
       path,
