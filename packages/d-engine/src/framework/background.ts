@@ -1,0 +1,84 @@
+import { checkOf, declareCall, isFunction, isOptions, isText } from "@d-engine/client/internal";
+import { CopyGroup, isFrameworkHelper } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { reloadOnEdits } from "./next-reload.js";
+import { isBuilding } from "./phase.js";
+import { processWide } from "./process-wide.js";
+import { Shutdown } from "./shutdown.js";
+
+/** Options for `runInBackground`. */
+export interface BackgroundOptions {
+  /**
+   * For Next.js, the path of a route handler that imports this module, such as `/admin`. The
+   * development server compiles an edit only for a request. So d-engine sends an `OPTIONS` request
+   * to this path whenever you save a source file. The option has no effect anywhere else.
+   * @defaultValue an edit takes effect with your next request to a route that imports this module
+   */
+  readonly reloadRoute?: string;
+}
+
+interface Background {
+  readonly started: Promise<void>;
+  readonly stop: (why: string) => void;
+}
+
+const checkArguments = declareCall("runInBackground", {
+  name: isText,
+  start: isFunction,
+  options: isOptions<BackgroundOptions>({
+    reloadRoute: checkOf('a path such as "/admin"', (path) => /^\/(?![/\\])/.test(String(path))),
+  }),
+});
+
+/**
+ * Calls `start`, which starts your workers, schedules and `runAsLeader` tasks, and keeps one copy of
+ * them running in this process. Resolves when `start` has finished. A build does not call `start`.
+ *
+ * Frameworks load a module more than once. If `NODE_ENV` is `production`, a second call with the same
+ * `name` does nothing. Otherwise, it first stops all that the previous call has started, so that an
+ * edit takes effect. Jobs that are running may finish, then and on SIGTERM or SIGINT.
+ *
+ * @example
+ * await runInBackground("mails", () => {
+ *   mails.work((job) => send(job.data));
+ * });
+ * @param name Tells this call from the other calls in your application.
+ * @param start Gets a signal that aborts when its work is stopped. Use it to end your own timers.
+ * @throws EngineError `INVALID_REQUEST` if an argument is invalid. If `start` throws, the call stops
+ *   all that `start` has started, and rejects with that error.
+ */
+export async function runInBackground(
+  name: string,
+  start: (signal: AbortSignal) => unknown,
+  options: BackgroundOptions = {},
+): Promise<void> {
+  checkArguments({ name, start, options });
+  if (isBuilding() || isFrameworkHelper() || Shutdown.ofProcess().isStoppingWork) return;
+  const all = processWide("background", () => new Map<string, Background>());
+  const previous = all.get(name);
+  if (previous && process.env.NODE_ENV === "production") return await previous.started;
+  previous?.stop("was replaced by a newer copy in this process");
+  if (options?.reloadRoute) reloadOnEdits(name, options.reloadRoute);
+  const background = begin(name, start);
+  all.set(name, background);
+  try {
+    await background.started;
+  } catch (error) {
+    background.stop("has failed to start");
+    if (all.get(name) === background) all.delete(name);
+    throw error;
+  }
+}
+
+function begin(name: string, start: (signal: AbortSignal) => unknown): Background {
+  const shutdown = Shutdown.ofProcess();
+  const group = new CopyGroup();
+  let stopped: Promise<void> | undefined;
+  const stop = (why: string): Promise<void> => {
+    const reason = new EngineError("CLOSED", `the background work ${JSON.stringify(name)} ${why}`);
+    stopped ??= group.stop(reason, shutdown.timeoutMs).then(forget);
+    return stopped;
+  };
+  const forget = shutdown.addWork(() => stop("ends with the process"));
+  return { started: group.collect(() => start(group.signal)), stop };
+}
