@@ -12,9 +12,10 @@ import {
 import type { Call, CallContext } from "./api/call.js";
 import { callsOf } from "./api/calls.js";
 import type { ConsoleLevel } from "./api-types.js";
-import { type Asset, readAssets } from "./assets.js";
+import { loadPageFiles, type PageFiles } from "./assets.js";
 import { Overview } from "./cluster/overview.js";
 import { hostName, isLocal, isLoopback } from "./http/checks.js";
+import { nodeExchange } from "./http/node-exchange.js";
 import { Site } from "./site.js";
 import { nodeStore, timeoutOf } from "./store/node-store.js";
 
@@ -39,9 +40,10 @@ export class Console implements AdminSite {
   readonly #options: ConsoleOptions;
   readonly #overview: Overview;
   readonly #callers: Callers;
+  readonly #names: ReadonlySet<string>;
   readonly #site: Site<CallContext>;
 
-  private constructor(options: ConsoleOptions, assets: ReadonlyMap<string, Asset>) {
+  private constructor(options: ConsoleOptions, files: PageFiles) {
     const { started, listen } = options;
     const { identity } = started.node;
     this.#options = options;
@@ -49,17 +51,8 @@ export class Console implements AdminSite {
     this.#callers = new Callers({ clusterId: identity.clusterId, nowMs: () => realTime.wallMs() });
     const { members } = started.node.status().configuration;
     const own = members.filter(({ id }) => id === identity.nodeId).map(({ address }) => address);
-    this.#site = new Site({
-      assets,
-      calls: callsOf(this.#overview),
-      names: new Set([listen, ...own].map(hostName)),
-      admit: (request, call) => {
-        const context = this.#contextOf(request);
-        this.#checkLevel(call, context);
-        return context;
-      },
-      logger: options.logger,
-    });
+    this.#names = new Set([listen, ...own].map(hostName));
+    this.#site = new Site(files, callsOf(this.#overview));
   }
 
   /** Returns `undefined` if the level is `off`. */
@@ -71,7 +64,7 @@ export class Console implements AdminSite {
       throw new EngineError("INVALID_REQUEST", message);
     }
     if (level === "off") return undefined;
-    const console = new Console(options, await readAssets());
+    const console = new Console(options, loadPageFiles());
     const { host } = parseHostPort(listen, { portMin: 0 });
     const isOpen = !isLoopback(host) && !started.node.auth.state.enabled;
     if (isOpen && rank(level) >= rank("readOnly") && !options.clientsNeedTls) {
@@ -89,7 +82,15 @@ export class Console implements AdminSite {
   }
 
   answer(request: IncomingMessage, response: ServerResponse, path: string): void {
-    this.#site.answer(request, response, path);
+    this.#site.answer(nodeExchange(request, response), path, {
+      names: this.#names,
+      admit: (call) => {
+        const context = this.#contextOf(request);
+        this.#checkLevel(call, context);
+        return context;
+      },
+      logger: this.#options.logger,
+    });
   }
 
   close(): void {

@@ -7,10 +7,11 @@ import { EngineError, type NodeIdentity } from "@d-engine/core";
 import { parseHostPort } from "@d-engine/rpc";
 import type { Logger } from "@d-engine/server";
 import { type ClientContext, clientCallsOf } from "./api/client-calls.js";
-import { readAssets } from "./assets.js";
-import { sendBody } from "./http/answer.js";
+import { loadPageFiles } from "./assets.js";
+import { textReply } from "./http/answer.js";
 import { checkToken, hostName, isLoopback } from "./http/checks.js";
-import { Site } from "./site.js";
+import { nodeExchange } from "./http/node-exchange.js";
+import { type Guard, Site } from "./site.js";
 import { type LockDirectory, readProcesses } from "./store/read-processes.js";
 import type { Store } from "./store/store.js";
 
@@ -52,8 +53,8 @@ export class DirectoryConsole implements AsyncDisposable {
     const { listen, logger } = options;
     const { host, port } = parseHostPort(listen, { portMin: 0 });
     const token = randomBytes(24).toString("base64url");
-    const site = await openSite(options, token);
-    const server = serverFor(site);
+    const site = siteOf(options);
+    const server = serverFor(site, guardOf(options, token));
     await once(server.listen(port, host), "listening").catch((cause: NodeJS.ErrnoException) => {
       const why = cause.code === "EADDRINUSE" ? "the port is in use" : cause.message;
       const message = `cannot listen on ${listen}: ${why}; choose another address with --listen`;
@@ -78,36 +79,37 @@ export class DirectoryConsole implements AsyncDisposable {
   }
 }
 
-async function openSite(
-  options: DirectoryConsoleOptions,
-  token: string,
-): Promise<Site<ClientContext>> {
-  const { path, directory, identity, store, admin, level, listen, logger } = options;
+function siteOf({ path, directory, identity }: DirectoryConsoleOptions): Site<ClientContext> {
   const { nodeId, clusterId } = identity;
-  return new Site<ClientContext>({
-    assets: await readAssets(),
-    calls: clientCallsOf({
-      session: { nodeId, clusterId, directory: path },
-      processes: () => readProcesses(directory),
-    }),
+  const calls = clientCallsOf({
+    session: { nodeId, clusterId, directory: path },
+    processes: () => readProcesses(directory),
+  });
+  return new Site(loadPageFiles(), calls);
+}
+
+function guardOf(options: DirectoryConsoleOptions, token: string): Guard<ClientContext> {
+  const { store, admin, level, listen, logger } = options;
+  return {
     names: new Set([hostName(listen)]),
     authenticate: (request) => checkToken(request, token),
-    admit: (_, { from }) => {
+    admit: ({ from }) => {
       if (from !== "full" || level === "full")
         return { store, level, withAdmin: (use) => use(admin) };
       const message = "this console cannot change anything; start it without --read-only";
       throw new EngineError("PERMISSION_DENIED", message);
     },
     logger,
-  });
+  };
 }
 
-function serverFor(site: Site<ClientContext>): Server {
+function serverFor(site: Site<ClientContext>, guard: Guard<ClientContext>): Server {
   const limits = { requestTimeout: slowRequestMs, connectionsCheckingInterval: slowRequestMs };
   const server = createServer(limits, (request, response) => {
     const [path = "/"] = (request.url ?? "/").split("?", 1);
-    if (site.has(path)) site.answer(request, response, path);
-    else sendBody(response, 404, "text/plain; charset=utf-8", "not found\n");
+    const exchange = nodeExchange(request, response);
+    if (site.has(path)) site.answer(exchange, path, guard);
+    else exchange.send(textReply(404, "not found"));
   });
   server.maxConnections = connectionsMax;
   return server;

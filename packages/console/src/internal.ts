@@ -11,6 +11,7 @@ export type { Health, Problem } from "./health/health-types.js";
 export { storeProblems } from "./health/problems.js";
 export { readHealth } from "./health/read-health.js";
 export { MountedConsole } from "./mounted/mounted-console.js";
+export { MountedStore } from "./mounted/mounted-store.js";
 export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
 export type { AnyQueueStatus, QueueKind, QueueRef } from "./queue-types.js";
 export {

@@ -1,64 +1,53 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
 import { realTime } from "@d-engine/core";
-import type { AdminSite, Logger } from "@d-engine/server";
+import type { Logger } from "@d-engine/server";
 import type { Call } from "./api/call.js";
-import type { Asset } from "./assets.js";
-import { sendBody, sendJson } from "./http/answer.js";
+import type { PageFiles } from "./assets.js";
+import { jsonReply, POLL_REPLY, type Reply, replyOf, textReply } from "./http/answer.js";
 import { CallBudget } from "./http/call-budget.js";
 import { checkCall, checkHost } from "./http/checks.js";
-import { EventStream } from "./http/event-stream.js";
-import { parsedJson, readJson } from "./http/read-json.js";
+import type { EventStream } from "./http/event-stream.js";
+import type { Exchange } from "./http/exchange.js";
 import { HttpRefusal, refusalOf } from "./http/refusal.js";
 
-export interface SiteSetup<Context> {
-  readonly assets: ReadonlyMap<string, Asset>;
-  readonly calls: ReadonlyMap<string, Call<Context>>;
-  /** The host names that requests may use, besides IP addresses and `localhost`. */
+/** Decides what one request may do. */
+export interface Guard<Context> {
+  /** The host names that the request may use, besides IP addresses and `localhost`. */
   readonly names: ReadonlySet<string> | "any";
   /** Throws for a stranger. Runs before the call is counted, so that strangers use no budget. */
-  readonly authenticate?: (request: IncomingMessage) => void;
+  readonly authenticate?: (exchange: Exchange) => void;
   /** Returns the context of a call, or throws if the call is not allowed. */
-  readonly admit: (request: IncomingMessage, call: Call<Context>) => Context | Promise<Context>;
+  readonly admit: (call: Call<Context>) => Context | Promise<Context>;
   /** Called when a stream has been opened. */
-  readonly onStream?: (request: IncomingMessage, stream: EventStream) => void;
+  readonly onStream?: (stream: EventStream) => void;
   readonly logger: Pick<Logger, "error">;
 }
 
+/** Private, because the application's login may add a cookie to the response. */
+const immutable = { "cache-control": "private, max-age=31536000, immutable" };
+
 /** Serves the page and its API, with the checks and limits that apply to every console. */
-export class Site<Context> implements AdminSite {
-  readonly #setup: SiteSetup<Context>;
+export class Site<Context> {
+  readonly #files: PageFiles;
+  readonly #calls: ReadonlyMap<string, Call<Context>>;
   readonly #budget = new CallBudget(() => realTime.nowMs());
   readonly #streams = new Set<EventStream>();
 
-  constructor(setup: SiteSetup<Context>) {
-    this.#setup = setup;
+  constructor(files: PageFiles, calls: ReadonlyMap<string, Call<Context>>) {
+    this.#files = files;
+    this.#calls = calls;
   }
 
   has(path: string): boolean {
-    return this.#setup.assets.has(path) || this.#setup.calls.has(path);
+    return path === "/" || this.#callAt(path) !== undefined;
   }
 
-  /** `body` is used if the request has already been read, as an application's parser does. */
-  answer(request: IncomingMessage, response: ServerResponse, path: string, body?: unknown): void {
-    this.#answer(request, response, path, body).catch((error: unknown) => {
+  answer(exchange: Exchange, path: string, guard: Guard<Context>): void {
+    this.#answer(exchange, path, guard).catch((error: unknown) => {
       const refusal = refusalOf(error);
-      if (refusal === undefined) {
-        this.#setup.logger.error(`request to ${path} failed because of a bug in d-engine`, {
-          error,
-        });
-      }
-      if (response.headersSent || response.destroyed) return void response.destroy();
-      // Close the connection instead of reading the rest of a rejected body.
-      if (!request.complete && request.httpVersionMajor < 2)
-        response.setHeader("connection", "close");
-      for (const [name, value] of Object.entries(refusal?.headers ?? {})) {
-        response.setHeader(name, value);
-      }
-      const bug = {
-        code: "BUG",
-        message: "this is a bug in d-engine; see the server's log for details",
-      };
-      sendJson(response, refusal?.status ?? 500, refusal?.body ?? { ...bug, outcome: "unknown" });
+      if (refusal) return exchange.send(jsonReply(refusal.status, refusal.body, refusal.headers));
+      guard.logger.error(`request to ${path} failed because of a bug in d-engine`, { error });
+      const message = "this is a bug in d-engine; see the server's log for details";
+      exchange.send(jsonReply(500, { code: "BUG", message, outcome: "unknown" }));
     });
   }
 
@@ -66,41 +55,50 @@ export class Site<Context> implements AdminSite {
     for (const stream of this.#streams) stream.close();
   }
 
-  async #answer(
-    request: IncomingMessage,
-    response: ServerResponse,
-    path: string,
-    body: unknown,
-  ): Promise<void> {
-    if (this.#setup.names !== "any") checkHost(request, this.#setup.names);
-    const call = this.#setup.calls.get(path);
-    if (call === undefined) return this.#sendAsset(request, response, path);
-    checkCall(request);
-    this.#setup.authenticate?.(request);
+  /** Some applications add a slash to every path. */
+  #callAt(path: string): Call<Context> | undefined {
+    return this.#calls.get(path.replace(/\/$/, ""));
+  }
+
+  async #answer(exchange: Exchange, path: string, guard: Guard<Context>): Promise<void> {
+    if (guard.names !== "any") checkHost(exchange, guard.names);
+    const call = this.#callAt(path);
+    if (call === undefined) return exchange.send(this.#fileFor(exchange));
+    checkCall(exchange);
+    guard.authenticate?.(exchange);
     this.#budget.takeCall();
-    const context = await this.#setup.admit(request, call);
-    const fields = request.readableEnded ? parsedJson(body) : await readJson(request);
+    const context = await guard.admit(call);
+    const fields = await exchange.readFields();
     if (call.kind === "answer") {
-      sendJson(response, 200, await call.run(fields, context));
-      return;
+      return exchange.send(jsonReply(200, await call.run(fields, context)));
     }
+    const { events } = exchange;
+    if (events === undefined) return exchange.send(POLL_REPLY);
     // The client may have left during a login check. Nothing would then end the stream.
-    if (request.socket.destroyed) return;
+    if (events.isGone()) return;
     this.#budget.checkStreams();
     const begin = call.open(fields, context);
-    const stream = new EventStream(response);
+    const stream = events.open();
     this.#budget.takeStream(stream.over);
     this.#streams.add(stream);
     stream.over.addEventListener("abort", () => this.#streams.delete(stream), { once: true });
     begin(stream);
-    if (!stream.over.aborted) this.#setup.onStream?.(request, stream);
+    if (!stream.over.aborted) guard.onStream?.(stream);
   }
 
-  #sendAsset({ method }: IncomingMessage, response: ServerResponse, path: string): void {
+  /**
+   * The page names its files in the query. No relative path would work both with and without a
+   * trailing slash, and proxies and routers can hide from us which one the browser has used.
+   */
+  #fileFor({ method, query }: Exchange): Reply {
     if (method !== "GET" && method !== "HEAD") {
       throw new HttpRefusal(405, "only GET and HEAD are allowed", { allow: "GET, HEAD" });
     }
-    const asset = this.#setup.assets.get(path);
-    if (asset !== undefined) sendBody(response, 200, asset.contentType, asset.body);
+    const name = new URLSearchParams(query).get("asset");
+    if (name === null) return replyOf(200, "text/html; charset=utf-8", this.#files.html);
+    const asset = this.#files.assets.get(name);
+    return asset === undefined
+      ? textReply(404, "this version of the console has no such file; reload the page")
+      : replyOf(200, asset.contentType, asset.body, immutable);
   }
 }

@@ -24,10 +24,14 @@ export let isLoggedOut = false;
 
 export const LOGGED_OUT = "Your login to the application has ended";
 
-/** Several consoles may share an origin, and with it the session storage. */
-const storageSuffix = location.pathname === "/" ? "" : location.pathname;
+/** The console's path, without a trailing slash. */
+const basePath = location.pathname.replace(/\/$/, "");
 
-const tokenKey = `d-engine.token${storageSuffix}`;
+/** A slash if the application redirects paths that lack one. The first call finds out. */
+let pathEnd: "" | "/" | undefined;
+
+/** Several consoles may share an origin, and with it the session storage. */
+const tokenKey = `d-engine.token${basePath}`;
 
 /** The login token, kept for the tab's lifetime. Sent in a header, so other sites cannot use it. */
 export const token = {
@@ -36,7 +40,7 @@ export const token = {
   forget: (): void => sessionStorage.removeItem(tokenKey),
 };
 
-const urlTokenKey = `d-engine.console-token${storageSuffix}`;
+const urlTokenKey = `d-engine.console-token${basePath}`;
 
 /**
  * Keeps the token from the URL that `d-engine console` prints, and removes it from the address bar.
@@ -65,7 +69,7 @@ export async function send(path: string, fields: object, signal?: AbortSignal): 
   let response: Response;
   try {
     // The page's URL may have a user and password, which `fetch` refuses.
-    response = await fetch(new URL(`api/${path}`, location.origin + location.pathname), {
+    response = await fetch(`${location.origin}${basePath}/api/${path}${pathEnd ?? ""}`, {
       method: "POST",
       headers: {
         "content-type": "application/json",
@@ -84,6 +88,11 @@ export async function send(path: string, fields: object, signal?: AbortSignal): 
   } catch (error) {
     if (signal?.aborted) throw error;
     throw new NoAnswer();
+  }
+  if (pathEnd === undefined) {
+    // The first call only reads the session, so it is safe to repeat.
+    pathEnd = response.type === "opaqueredirect" ? "/" : "";
+    if (pathEnd === "/") return await send(path, fields, signal);
   }
   const isPage = response.headers.get("content-type")?.startsWith("text/html");
   if (response.ok && !isPage) return response;

@@ -8,6 +8,7 @@ import { bytes, count, counted, duration } from "./format.js";
 import { breadcrumbs, folderOf, keyOfParam, keyParam } from "./key-links.js";
 import { KeyPanel } from "./key-panel.js";
 import type { Page, View } from "./page.js";
+import { isLasting, pauseMs } from "./polling.js";
 import { hrefOf } from "./route.js";
 
 type Entry = FolderAnswer["entries"][number];
@@ -151,7 +152,11 @@ class KeysView {
     update(this.#path, breadcrumbs(this.#prefix, /[^/]*\/|[^/]+/g, linkTo));
     this.#page.attempt(async () => {
       const selection = this.#selection();
-      const answer = await call<FolderAnswer>("folder", selection);
+      const startedMs = performance.now();
+      const answer = await call<FolderAnswer>("folder", selection).catch((error: unknown) => {
+        if (!isLasting(error) && !this.#isClosed) this.#reloadSoon();
+        throw error;
+      });
       // The user kept typing, so a newer request is in flight.
       if (this.#isClosed || JSON.stringify(selection) !== JSON.stringify(this.#selection())) return;
       this.#answer = answer;
@@ -159,7 +164,7 @@ class KeysView {
       this.#answeredPrefix = this.#prefix;
       this.#entries = answer.entries;
       this.#draw();
-      this.#follow(selection, answer.revision);
+      this.#follow(selection, answer.revision, this.#answeredMs - startedMs);
       // Changes between the end of the old watch and the start of the new one were not reported.
       this.#panel.refresh();
     });
@@ -174,8 +179,11 @@ class KeysView {
     };
   }
 
-  /** Watches from the revision that was read, so that no change is missed. */
-  #follow(selection: object, revision: number): void {
+  /**
+   * Watches from the revision that was read, so that no change is missed. A console that cannot keep
+   * a response open ends the watch at once, which makes this a poll.
+   */
+  #follow(selection: object, revision: number, loadMs: number): void {
     this.#watch.abort();
     this.#watch = new AbortController();
     const { signal } = this.#watch;
@@ -184,7 +192,7 @@ class KeysView {
       await readEvents("watch", { ...selection, revision }, listeners, signal).catch(
         () => undefined,
       );
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
+      await new Promise((resolve) => setTimeout(resolve, pauseMs(retryMs, loadMs)));
       // Reload, because changes may have been missed when the watch ended.
       if (!signal.aborted && this.root.isConnected) this.#load();
     };
@@ -209,6 +217,10 @@ class KeysView {
     this.#panel.changed(changes);
     // Only the node knows the keys of this page, their expiry and the sizes of the folders. Further
     // changes share this reload.
+    this.#reloadSoon();
+  }
+
+  #reloadSoon(): void {
     this.#reloadTimer ||= window.setTimeout(() => {
       this.#reloadTimer = 0;
       this.#load();

@@ -35,14 +35,19 @@ export class Live {
       const renew = (): void => {
         isRenewed = true;
       };
+      // A console that cannot keep a response open asks to be polled.
+      let isPolled = false;
+      const poll = (): void => {
+        isPolled = true;
+      };
       try {
-        await readEvents("overview", {}, { ...this.#listeners, renew }, signal);
+        await readEvents("overview", {}, { ...this.#listeners, renew, poll }, signal);
       } catch {
         // On any error, show that the connection is lost and retry.
       }
       if (signal.aborted) return;
       if (isRenewed) continue;
-      this.lostSinceMs ??= Date.now();
+      this.lostSinceMs = isPolled ? undefined : (this.lostSinceMs ?? Date.now());
       this.#changed();
       await new Promise((resolve) => setTimeout(resolve, retryMs));
     }

@@ -6,6 +6,11 @@ import type { Page, View } from "./page.js";
 const restFactor = 4;
 const restMsMax = 30_000;
 
+/** Returns the pause before the next reload, after one that took `tookMs`. */
+export function pauseMs(everyMs: number, tookMs: number): number {
+  return Math.max(everyMs, Math.min(restMsMax, restFactor * tookMs));
+}
+
 export interface PollingView extends View {
   /** Draws again as soon as possible. */
   reload(): void;
@@ -27,8 +32,7 @@ export function pollingView(
     try {
       if (!document.hidden) await draw(root).catch((error: unknown) => showRefusal(root, error));
     } finally {
-      const restMs = Math.min(restMsMax, restFactor * (performance.now() - startedMs));
-      const delayMs = state === "outdated" ? 0 : Math.max(everyMs, restMs);
+      const delayMs = state === "outdated" ? 0 : pauseMs(everyMs, performance.now() - startedMs);
       if (state !== "closed") [state, timer] = ["resting", window.setTimeout(reload, delayMs)];
     }
   };
@@ -47,9 +51,14 @@ export function pollingView(
   return { root, reload, close };
 }
 
-/** Replaces the view by an error that asking again will not cure. Rethrows all others. */
-function showRefusal(root: HTMLElement, error: unknown): void {
+/** Whether asking again will not cure this error. */
+export function isLasting(error: unknown): error is ApiError {
   const lasting = ["PERMISSION_DENIED", "INVALID_REQUEST", "INVALID_RESPONSE", "VERSION_MISMATCH"];
-  if (!(error instanceof ApiError && lasting.includes(error.code))) throw error;
+  return error instanceof ApiError && lasting.includes(error.code);
+}
+
+/** Replaces the view by a lasting error. Rethrows all others. */
+function showRefusal(root: HTMLElement, error: unknown): void {
+  if (!isLasting(error)) throw error;
   update(root, emptyState("This cannot be shown", element("p", {}, `${error.message}.`)));
 }

@@ -1,12 +1,10 @@
 import { inspect } from "node:util";
-import type { ClusterAdmin, RemoteClient } from "@d-engine/client";
-import { type AbstractKvClient, connectAdminLike } from "@d-engine/client/internal";
+import type { RemoteClient } from "@d-engine/client";
 import { MountedConsole } from "@d-engine/console/internal";
 import { EngineError } from "@d-engine/core";
 import { guardedLogger, type Logger } from "@d-engine/server";
-import { isRemote } from "./check-health.js";
 import type { Engine } from "./engine.js";
-import type { EngineHandle } from "./engine-handle.js";
+import { lazyStoreOf } from "./mounted-stores.js";
 
 /** A request of `node:http`, `node:http2`, Express or Fastify. */
 export interface ConsoleRequest {
@@ -26,11 +24,11 @@ export type ConsoleHandler<Request = ConsoleRequest> = (
   next?: () => void,
 ) => void;
 
-/** Options for `consoleHandler`. */
+/** Options for `consoleHandler` and `consoleFetchHandler`. */
 export interface ConsoleHandlerOptions<Request = ConsoleRequest> {
   /**
    * The console's path as your server receives it, such as `/admin/jobs`. Not needed with Express's
-   * `use` or a Fastify route that ends in `*`.
+   * `use` or a Fastify route that ends in `*`. `consoleFetchHandler` looks for it in `request.url`.
    * @defaultValue where the handler is mounted, or else `/`
    */
   readonly basePath?: string | undefined;
@@ -71,37 +69,50 @@ export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
   source: Engine | RemoteClient,
   options: ConsoleHandlerOptions<Request> = {},
 ): ConsoleHandler<Request> {
-  const settings = settingsOf(options);
-  const close = (): void => mounted.close();
-  const mounted = new MountedConsole<Request>({ ...settings, ...accessTo(source, close) });
+  const mounted = mount("consoleHandler", source, options);
   return (request, response, next) => mounted.handle(request, response, next);
 }
 
-function accessTo(source: Engine | RemoteClient, onClose: () => void) {
-  if (isRemote("consoleHandler", source)) return remoteAccess(source, onClose);
-  const engine = source as Engine & Pick<EngineHandle, "directoryAccess">;
-  const client = engine.client() as AbstractKvClient;
-  // `closed` reports a failure. It stays pending while other handles share the directory.
-  client.recipeScope?.onStop(onClose);
-  void engine.closed.then(onClose);
-  const { identity, directoryAccess: directory } = engine;
-  return { client, admin: () => engine.admin, identity, directory };
-}
-
-function remoteAccess(client: RemoteClient, onClose: () => void) {
-  let opened: ClusterAdmin | undefined;
-  client.onClose(() => {
-    onClose();
-    void opened?.close();
-  });
-  const admin = (): ClusterAdmin => {
-    opened ??= connectAdminLike(client);
-    return opened;
+/**
+ * Returns a function that serves the web console wherever a web `Request` becomes a `Response`, as in
+ * Next.js, SvelteKit and Hono. Send it the GET and POST requests for `basePath` and all paths below.
+ * **It has no login, so put yours in front of it.** It has the permissions, options and protections
+ * of {@link consoleHandler}, and responds to other paths with 404.
+ *
+ * It does nothing until its first request and needs no closing, so you can create one per request.
+ * It keeps no response open, so an open page does not delay your server's shutdown.
+ *
+ * @example
+ * const handler = consoleFetchHandler(engine, { basePath: "/admin/jobs" });
+ * app.all("/admin/jobs/*", requireLogin, (c) => handler(c.req.raw)); // Hono
+ * @throws EngineError `INVALID_REQUEST` if `source` or an option is invalid, or an option is unknown.
+ *   The handler rejects with this code if its argument is not a `Request`.
+ */
+export function consoleFetchHandler<Given extends Request = Request>(
+  source: Engine | RemoteClient,
+  options: ConsoleHandlerOptions<Given> = {},
+): (request: Given) => Promise<Response> {
+  const mounted = mount("consoleFetchHandler", source, options);
+  return async (request) => {
+    // Frameworks have `Request` classes of their own, so `instanceof` would refuse too much.
+    if (typeof request?.headers?.get === "function") return await mounted.fetch(request);
+    const message =
+      "consoleFetchHandler: pass the handler a web Request, such as event.request or c.req.raw; " +
+      "for a request of node:http, use consoleHandler";
+    throw new EngineError("INVALID_REQUEST", message);
   };
-  return { client, admin, identity: undefined, directory: undefined };
 }
 
-function settingsOf<Request>(options: ConsoleHandlerOptions<Request>) {
+function mount<Request extends object>(
+  call: string,
+  source: Engine | RemoteClient,
+  options: ConsoleHandlerOptions<Request>,
+): MountedConsole<Request> {
+  return new MountedConsole({ ...settingsOf(call, options), store: lazyStoreOf(call, source) });
+}
+
+function settingsOf<Request>(call: string, options: ConsoleHandlerOptions<Request>) {
+  const invalid = (message: string) => new EngineError("INVALID_REQUEST", `${call}: ${message}`);
   if (typeof options !== "object" || options === null) throw invalid("options must be an object");
   const { basePath, readOnly = false, origins = [], logger, ...others } = options;
   // Elsewhere this is only a warning, but a misspelled `readOnly` would allow changes.
@@ -141,7 +152,3 @@ const warnings: Pick<Logger, "error"> = {
   error: (message, fields) =>
     process.emitWarning(message, { code: "D_ENGINE_CONSOLE", detail: inspect(fields?.error) }),
 };
-
-function invalid(message: string): EngineError {
-  return new EngineError("INVALID_REQUEST", `consoleHandler: ${message}`);
-}

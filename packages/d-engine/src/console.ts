@@ -1,6 +1,6 @@
 /**
  * The web console as a request handler for your own server, and its overview as data. Start with
- * {@link consoleHandler} or {@link checkHealth}.
+ * {@link consoleHandler}, {@link consoleFetchHandler} or {@link checkHealth}.
  * @module d-engine/console
  */
 
@@ -18,4 +18,4 @@ export type {
   ConsoleRequest,
   ConsoleResponse,
 } from "./console-handler.js";
-export { consoleHandler } from "./console-handler.js";
+export { consoleFetchHandler, consoleHandler } from "./console-handler.js";

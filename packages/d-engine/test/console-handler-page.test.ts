@@ -1,10 +1,12 @@
 import { once } from "node:events";
 import { createServer, request as forward, type Server } from "node:http";
 import { schedule, tryLock } from "@d-engine/coordination";
+import { getRequestListener } from "@hono/node-server";
 import type { RequestHandler } from "express";
+import { Hono } from "hono";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { consoleHandler } from "../src/console.js";
+import { consoleFetchHandler, consoleHandler } from "../src/console.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { type Browser, hasChromium, openBrowser } from "./chromium.js";
 import { base64 } from "./console-call.js";
@@ -185,6 +187,48 @@ describe.skipIf(!hasChromium)("the console inside an application, in a browser",
     expect(await engine.client().get("planted")).toBeUndefined();
     await page.setContent(`<iframe src="${app}/admin/jobs/"></iframe>`);
     await expect.poll(() => browser.complaints.join()).toContain("frame-ancestors 'none'");
+  });
+
+  /** Serves Hono, which redirects every path to the spelling that ends in `end`. */
+  async function serveHono(end: string) {
+    const urls: string[] = [];
+    const hono = new Hono()
+      .use(async ({ req: { method, path, url }, redirect }, next) => {
+        if (method === "GET") urls.push(url);
+        const canonical = path.replace(/\/?$/, end);
+        return path === canonical ? await next() : redirect(canonical, 308);
+      })
+      // `mount` removes its path from the URL, and with it the difference between the spellings.
+      .mount("/admin", consoleFetchHandler(engine));
+    const server = createServer(getRequestListener(hono.fetch, { overrideGlobalObjects: false }));
+    server.keepAliveTimeout = 600_000;
+    return { server, urls, url: `http://${await serve(server)}/admin${end}` };
+  }
+
+  it("works in Hono where slashes are added, and loads its script and styles once", async () => {
+    const { urls, url } = await serveHono("/");
+    for (const visit of [1, 2]) {
+      await browser.page.goto(`${url}?visit=${visit}#schedules`);
+      await row("yearly").waitFor();
+    }
+    // The browser fetches the tab's icon when it likes.
+    expect(urls.filter((one) => !one.includes("icon"))).toHaveLength(4);
+  });
+
+  it("stays current in Hono where slashes are removed, across a graceful restart", async () => {
+    const { page } = browser;
+    const { server, url } = await serveHono("");
+    await page.goto(`${url}#keys`);
+    await page.getByText("· live").waitFor();
+    await engine.client().put("polled", "");
+    await row("polled").waitFor();
+    const lost = page.getByText("The application has not responded");
+    expect(await lost.count()).toBe(0);
+    const failed = page.waitForEvent("requestfailed", (request) => /folder$/.test(request.url()));
+    await Promise.all([once(server.close(), "close"), failed, lost.waitFor()]);
+    await engine.client().put("restarted", "");
+    server.listen(Number(new URL(url).port), "127.0.0.1");
+    await row("restarted").waitFor();
   });
 
   it("lets the server close while the page is open, and the page says so", async () => {

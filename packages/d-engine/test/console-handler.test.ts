@@ -56,10 +56,11 @@ const put = (at: string, headers = {}) =>
 
 /** Checks the page, a script and a write below `at`, which ends in `/jobs`. */
 async function expectConsoleAt(at: string): Promise<void> {
-  const bare = await get(`${at}?a=1`);
-  expect([bare.status, bare.headers.get("location")]).toEqual([302, "./jobs/?a=1"]);
-  expect(await (await get(`${at}/`)).text()).toContain('src="console/main.js"');
-  expect((await get(`${at}/console/main.js`)).status).toBe(200);
+  for (const page of [`${at}?a=1`, `${at}/`]) {
+    const [, source] = /<script src="(.*?)"/.exec(await (await get(page)).text())!;
+    const script = await fetch(new URL(source!, `http://${page}`), { redirect: "manual" });
+    expect(script.headers.get("content-type")).toContain("text/javascript");
+  }
   expect(await put(at)).toEqual({ status: 200, body: { changed: true } });
   expect((await get(`${at}/other`)).status).toBe(404);
 }

@@ -120,7 +120,12 @@ first argument, and works on one machine and in a cluster. The guides are [Recor
     introduction: `The console is a web page that shows your queues, schedules, locks and keys. \`consoleHandler\` serves the page from your
 own web server, and \`checkHealth\` returns the problems that the page would show. The guide is [Console](../console.md).`,
     imports: ["checkHealth", "consoleHandler"],
-    first: [section("Serve the console and check health", "consoleHandler checkHealth")],
+    first: [
+      section(
+        "Serve the console and check health",
+        "consoleHandler consoleFetchHandler checkHealth",
+      ),
+    ],
     last: [],
   },
   {

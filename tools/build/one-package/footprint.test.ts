@@ -133,7 +133,7 @@ describe("the all-in-one package", () => {
       const { consoleHandler } = require(${JSON.stringify(join(lib, "console.cjs"))});
       const server = require("node:http").createServer(consoleHandler(engine));
       await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
-      say((await fetch("http://127.0.0.1:" + server.address().port + "/console/main.js")).status);`);
+      say((await fetch("http://127.0.0.1:" + server.address().port)).status);`);
     expect(await next()).toBe(200);
   });
 

@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildConsolePage, pageModule } from "../console-page.mjs";
 import { entriesOf, packageName, peersOf, typesOf } from "./manifests.mjs";
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -18,11 +19,14 @@ const lib = join(root, "lib");
 const notices = join(lib, "licences-of-others.txt");
 /** Has a file of its own, which only the client's deprecated exports load. */
 const grpcJs = "@grpc/grpc-js";
+/** Has a file of its own too, which only a console loads. */
+const pageFiles = "#page-files";
 /** Captures the global timers, which a test framework may replace after the import. */
 const eagerModules = /\/real-time\.cjs$/;
 
 /** Bundles the built packages into `lib` if any changed since the last run. */
 export async function joinPackages() {
+  await buildConsolePage();
   if (!isStale()) return;
   rmSync(lib, { recursive: true, force: true });
   const peers = peersOf(packages);
@@ -38,7 +42,7 @@ export async function joinPackages() {
     mkdirSync(dirname(join(lib, entry)), { recursive: true });
     writeFileSync(join(lib, `${entry}.d.cts`), text);
   }
-  copyConsole();
+  cpSync(pageModule, join(lib, "console-page.cjs"));
   const { noticesOf } = await import("./notices.mjs");
   writeFileSync(notices, noticesOf([...modules, join(root, "node_modules/uplot/dist")]));
 }
@@ -61,10 +65,10 @@ async function joinModules(isForeign) {
       "job-runner": join(packages, "jobs/dist/worker/isolated/inside/job-runner.js"),
       "tree-guard": join(main, "dist/cli/held/tree-guard.js"),
     },
-    external: (specifier) => isForeign(specifier) || specifier === grpcJs,
+    external: (specifier) => isForeign(specifier) || [grpcJs, pageFiles].includes(specifier),
     platform: "node",
     resolve: { conditionNames: ["d-engine-modules", "node", "default"] },
-    plugins: [withEtcd, decodedDescriptors],
+    plugins: [withEtcd, withPageFiles, decodedDescriptors],
     write: false,
     output: { format: "cjs", preserveModules: true, comments: false, entryFileNames: "[name].cjs" },
   });
@@ -74,7 +78,8 @@ async function joinModules(isForeign) {
     const [, owner] = /^packages\/([^/]+)\/dist\//.exec(path) ?? [];
     return { path, code, isEntry, owner, isEager: eagerModules.test(path) };
   });
-  for (const [path, text] of linkModules(modules, { [grpcJs]: "../../grpc-js.cjs" })) {
+  const ownFiles = { [grpcJs]: "../../grpc-js.cjs", [pageFiles]: "../../console-page.cjs" };
+  for (const [path, text] of linkModules(modules, ownFiles)) {
     mkdirSync(dirname(join(lib, path)), { recursive: true });
     writeFileSync(join(lib, path), text);
   }
@@ -107,22 +112,15 @@ const withEtcd = {
       : undefined,
 };
 
-/** Copies the web console's files to where the manifest's `imports` expects them. */
-function copyConsole() {
-  const web = join(packages, "console", "web");
-  const page = readdirSync(web).filter((name) => /\.(?:html|css|svg)$/.test(name));
-  copy(web, page, "console");
-  const scripts = join(packages, "console", "dist", "web");
-  const compiled = readdirSync(scripts).filter((name) => name.endsWith(".js"));
-  copy(scripts, compiled, "console/scripts");
-  const charts = join(root, "node_modules", "uplot", "dist");
-  copy(charts, ["uPlot.iife.min.js", "uPlot.min.css"], "console/charts");
-}
-
-/** @param {string} from @param {readonly string[]} names @param {string} to */
-function copy(from, names, to) {
-  for (const name of names) cpSync(join(from, name), join(lib, to, name));
-}
+/** Loads the console's page with a plain `require`, which bundlers and file tracers follow. */
+const withPageFiles = {
+  name: "with-page-files",
+  /** @param {string} code */
+  transform: (code) =>
+    code.includes(`"${pageFiles}"`)
+      ? code.replace("createRequire(import.meta.url)", "require")
+      : undefined,
+};
 
 /** Whether a package or this script changed since `lib` was built. */
 function isStale() {
@@ -130,10 +128,10 @@ function isStale() {
   const sources = readdirSync(packages).flatMap((name) => {
     const folder = join(packages, name);
     const built = readdirSync(folder).filter((file) => /^package\.json$|\.tsbuildinfo$/.test(file));
-    return [...built, "lib", "web"].map((file) => join(folder, file));
+    return [...built, "lib"].map((file) => join(folder, file));
   });
   const own = readdirSync(here).map((name) => join(here, name));
-  return [...sources, ...own].some((path) => modifiedMs(path) > made);
+  return [...sources, ...own, pageModule].some((path) => modifiedMs(path) > made);
 }
 
 /** @param {string} path */

@@ -202,9 +202,9 @@ describe.runIf(isBeforeRelease).each([22, 24])(`on Node.js %i (${releaseOnly})`,
           expect(await runTool(node, [script], { cwd }), page).toBe(prints);
         }
       }
-      for (const path of ["/", "/console/main.js", "/console/uplot.js"]) {
-        expect((await fetch(`http://${operators}${path}`)).status, path).toBe(200);
-      }
+      const html = await (await fetch(`http://${operators}`)).text();
+      const [, source] = /<script src="(.*?)"/.exec(html)!;
+      expect((await fetch(`http://${operators}/${source}`)).status).toBe(200);
       const script = project.write("required.cjs", "require('d-engine').EmbeddedEngine.start.name");
       await runTool(node, [script]);
     },

@@ -99,7 +99,7 @@ export function readEntryPoints(): Set<string> {
   for (const path of listPaths("packages")) if (/\/test\/[\w-]+\.mjs$/.test(path)) found.add(path);
   for (const page of listPaths("packages").filter((path) => path.endsWith(".html"))) {
     const folder = page.slice(0, page.lastIndexOf("/"));
-    // A page refers to the served `/console/main.js`, which is built from the .ts file next to it.
+    // A page refers to `./main.js`, which is built from the .ts file next to it.
     for (const [, name] of readText(page).matchAll(/<script src="[^"]*\/([\w-]+)\.js"/g)) {
       found.add(`${folder}/${name}.ts`);
     }

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import type { HttpHeaders } from "./refusal.js";
 
 /**
  * Security headers: the browser may load and run only our own files. Browsers that support Trusted
@@ -17,30 +18,36 @@ const PAGE_HEADERS = {
   "cache-control": "no-store",
 };
 
-/** Sends a complete response. */
-export function sendBody(
-  response: ServerResponse,
-  status: number,
-  contentType: string,
-  body: string | Buffer,
-): void {
-  response.writeHead(status, {
-    ...PAGE_HEADERS,
-    "content-type": contentType,
-    "content-length": Buffer.byteLength(body),
-  });
-  response.end(response.req.method === "HEAD" ? undefined : body);
+/** A complete response. */
+export interface Reply {
+  readonly status: number;
+  readonly headers: HttpHeaders;
+  readonly body: string;
 }
 
-export function sendJson(response: ServerResponse, status: number, value: unknown): void {
-  sendBody(response, status, "application/json; charset=utf-8", `${JSON.stringify(value)}\n`);
+export function replyOf(status: number, type: string, body: string, more?: HttpHeaders): Reply {
+  const content = { "content-type": type, "content-length": String(Buffer.byteLength(body)) };
+  return { status, headers: { ...PAGE_HEADERS, ...content, ...more }, body };
 }
+
+export function jsonReply(status: number, value: unknown, more?: HttpHeaders): Reply {
+  return replyOf(status, "application/json; charset=utf-8", `${JSON.stringify(value)}\n`, more);
+}
+
+export function textReply(status: number, line: string): Reply {
+  return replyOf(status, "text/plain; charset=utf-8", `${line}\n`);
+}
+
+const eventsType = "text/event-stream; charset=utf-8";
+
+/** Replaces an event stream. It tells the page that all is well, and to ask again later. */
+export const POLL_REPLY = replyOf(200, eventsType, "event: poll\ndata: {}\n\n");
 
 /** Starts a server-sent event stream. */
 export function beginEvents(response: ServerResponse): void {
   response.writeHead(200, {
     ...PAGE_HEADERS,
-    "content-type": "text/event-stream; charset=utf-8",
+    "content-type": eventsType,
     // Compression middleware would hold events back.
     "cache-control": "no-store, no-transform",
     // Otherwise nginx and similar proxies buffer events until they have a few KiB.

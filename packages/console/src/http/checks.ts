@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
+import type { Exchange } from "./exchange.js";
 import { HttpRefusal } from "./refusal.js";
 
 /** A cross-origin page cannot send this header without a CORS preflight, which we never grant. */
@@ -11,7 +12,7 @@ export const CONSOLE_HEADER = "x-d-engine-console";
  * attacker's page whose domain resolves to this address counts as same-origin and could read every
  * response. That attack cannot use an IP address or a name that the operator configured.
  */
-export function checkHost({ headers }: IncomingMessage, names: ReadonlySet<string>): void {
+export function checkHost({ headers }: Exchange, names: ReadonlySet<string>): void {
   const name = hostName(headers.host ?? "");
   if (isIP(name) !== 0 || name === "localhost" || name.endsWith(".localhost")) return;
   if (names.has(name)) return;
@@ -31,7 +32,7 @@ export function hostName(host: string): string {
  * Requires every call, including reads, to be a JSON POST with our custom header. This keeps keys
  * out of URLs and blocks cross-site requests.
  */
-export function checkCall({ method, headers }: IncomingMessage): void {
+export function checkCall({ method, headers }: Exchange): void {
   if (method !== "POST") {
     throw new HttpRefusal(405, "console API calls must use POST", { allow: "POST" });
   }
@@ -53,20 +54,20 @@ export function checkCall({ method, headers }: IncomingMessage): void {
  * grant the preflight, and browsers send `Sec-Fetch-Site` only over HTTPS and to localhost. They do
  * send `Origin` with every POST. `X-Forwarded-Host` proves nothing, because such a page can set it.
  */
-export function checkOrigin({ headers }: IncomingMessage, origins: ReadonlySet<string>): void {
+export function checkOrigin({ headers }: Exchange, origins: ReadonlySet<string>): void {
   const { origin, host = headers[":authority"] } = headers;
   if (origin === undefined || headers["sec-fetch-site"] === "same-origin") return;
   if (origins.has(origin) || (URL.canParse(origin) && new URL(origin).host === host)) return;
   const message =
     `cross-site requests are not allowed: the page is at ${origin}, but the request's Host is ` +
-    `${host}; if a proxy has changed it, add the page's origin to the option origins`;
+    `${host ?? "missing"}; if a proxy has changed it, add the page's origin to the option origins`;
   throw new HttpRefusal(403, message);
 }
 
 const TOKEN_HEADER = "x-d-engine-console-token";
 
 /** Requires the token from the URL that `d-engine console` printed, which other users cannot know. */
-export function checkToken({ headers }: IncomingMessage, token: string): void {
+export function checkToken({ headers }: Exchange, token: string): void {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   if (timingSafeEqual(digest(String(headers[TOKEN_HEADER] ?? "")), digest(token))) return;
   const message = "the token is missing or wrong; open the whole URL that d-engine console printed";

@@ -1,9 +1,7 @@
-import type { IncomingMessage } from "node:http";
-import { Readable } from "node:stream";
 import { expect, it, vi } from "vitest";
 import { readJson } from "./read-json.js";
 
-const requestOf = (body: string) => Readable.from([Buffer.from(body)]) as IncomingMessage;
+const requestOf = (body: string) => [Buffer.from(body)];
 
 it.each([
   ["many values", `{"a":[${Array(100_000).fill("{}")}]}`, "64 JSON values"],

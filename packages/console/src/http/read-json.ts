@@ -1,4 +1,3 @@
-import type { IncomingMessage } from "node:http";
 import { JsonScanner, LimitError } from "@d-engine/codec";
 import { HttpRefusal } from "./refusal.js";
 
@@ -11,9 +10,11 @@ const valuesMax = 64;
 /** The fields of a JSON request body. */
 export type Fields = Readonly<Record<string, unknown>>;
 
+type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
 /** Reads and parses a request body, enforcing the size limits. */
-export async function readJson(request: IncomingMessage): Promise<Fields> {
-  return fieldsOf(await readBody(request));
+export async function readJson(body: Pieces): Promise<Fields> {
+  return fieldsOf(await readBody(body));
 }
 
 /** Applies the same limits to a body that the application has read, and perhaps parsed. */
@@ -54,12 +55,11 @@ function checkCounts(body: Buffer): void {
   }
 }
 
-async function readBody(request: IncomingMessage): Promise<Buffer> {
-  const pieces: Buffer[] = [];
+async function readBody(body: Pieces): Promise<Buffer> {
+  const pieces: Uint8Array[] = [];
   let bytes = 0;
   try {
-    // Keep the stream open so that a client that sends too much still receives the error.
-    for await (const piece of request.iterator({ destroyOnReturn: false })) {
+    for await (const piece of body) {
       bytes += piece.length;
       if (bytes > bodyBytesMax) break;
       pieces.push(piece);

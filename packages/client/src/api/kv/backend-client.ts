@@ -146,6 +146,11 @@ export abstract class BackendClient extends EncodingClient {
     return this.#closed;
   }
 
+  /** @internal */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   protected checkOpen(): void {
     if (this.#isClosed) throw new EngineError("CLOSED", "the client is closed");
   }

@@ -14,7 +14,7 @@ interface FrameworkResponse {
 }
 
 /** A request and its response, whichever server they come from. */
-export interface Exchange {
+export interface Unwrapped {
   /** HTTP/2's compatibility objects have all the members that the console uses. */
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -22,33 +22,28 @@ export interface Exchange {
   readonly body: unknown;
   /** The path below the mount point, such as `/api/keys`; `undefined` if it is outside. */
   readonly path: string | undefined;
-  /** Where to send a browser that has asked for the page without the trailing slash. */
-  readonly withSlash: string | undefined;
 }
 
 /** Unwraps the arguments of a handler. Takes the response over from Fastify. */
-export function exchangeOf(
+export function unwrapRequest(
   given: FrameworkRequest,
   reply: FrameworkResponse,
   basePath: string | undefined,
-): Exchange {
+): Unwrapped {
   reply.hijack?.();
   const isWrapped = reply.raw !== undefined;
   const request = (isWrapped ? given.raw : given) as IncomingMessage;
-  const [own] = split(request.url ?? "/");
-  const [whole, query] = split(given.originalUrl ?? request.url ?? "/");
+  const own = pathOf(request.url ?? "/");
+  const whole = pathOf(given.originalUrl ?? request.url ?? "/");
   const path =
     basePath === undefined
       ? mountedPath(own, isWrapped ? (given.params?.["*"] ?? "") : undefined)
       : (below(basePath, whole) ?? below(basePath, own));
-  // The location is relative, so that it stays right behind a proxy that strips a prefix.
-  const lastPart = whole.slice(whole.lastIndexOf("/") + 1);
   return {
     request,
     response: reply.raw ?? (reply as ServerResponse),
     body: given.body,
     path,
-    withSlash: path === "/" && lastPart !== "" ? `./${lastPart}/${query}` : undefined,
   };
 }
 
@@ -58,12 +53,11 @@ function mountedPath(path: string, wildcard: unknown): string {
 }
 
 /** Compares the path as it was sent, so that no other spelling gets around the application's login. */
-function below(basePath: string, path: string): string | undefined {
+export function below(basePath: string, path: string): string | undefined {
   if (path === basePath) return "/";
   return path.startsWith(`${basePath}/`) ? path.slice(basePath.length) : undefined;
 }
 
-function split(url: string): readonly [path: string, query: string] {
-  const at = url.indexOf("?");
-  return at === -1 ? [url, ""] : [url.slice(0, at), url.slice(at)];
+function pathOf(url: string): string {
+  return url.split("?", 1)[0]!;
 }

@@ -1,0 +1,59 @@
+/**
+ * Bundles the console's page into one script, one stylesheet and an icon, and embeds them in a
+ * JavaScript module. Bundlers and file tracers carry a module along, but miss files that are read.
+ */
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const self = fileURLToPath(import.meta.url);
+const root = join(self, "..", "..", "..");
+const web = join(root, "packages/console/web");
+const charts = join(root, "node_modules/uplot/dist");
+
+/** The generated module. It exports the `PageFiles` of `packages/console/src/assets.ts`. */
+export const pageModule = join(root, "packages/console/dist/page-files.cjs");
+
+/** Writes `pageModule` if one of its sources is newer. */
+export async function buildConsolePage() {
+  const madeMs = statSync(pageModule, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const sources = [self, charts, ...readdirSync(web).map((name) => join(web, name))];
+  if (sources.every((path) => statSync(path).mtimeMs <= madeMs)) return;
+  const styles = [read(charts, "uPlot.min.css"), read(web, "style.css"), read(web, "queues.css")];
+  const files = [
+    { file: "main.js", contentType: "text/javascript; charset=utf-8", body: await script() },
+    { file: "style.css", contentType: "text/css; charset=utf-8", body: styles.join("\n") },
+    { file: "icon.svg", contentType: "image/svg+xml", body: read(web, "icon.svg") },
+  ];
+  let html = read(web, "index.html");
+  const assets = files.map(({ file, ...asset }) => {
+    const hash = createHash("sha256").update(asset.body).digest("hex").slice(0, 16);
+    // Without an extension, no development server or proxy takes the URL for a file of its own.
+    const name = file.replace(/\.\w+$/, `-${hash}`);
+    html = html.replaceAll(`"./${file}"`, `"?asset=${name}"`);
+    return [name, asset];
+  });
+  writeFileSync(
+    pageModule,
+    `exports.html = ${JSON.stringify(html)};\nexports.assets = new Map(${JSON.stringify(assets)});\n`,
+  );
+}
+
+async function script() {
+  const { build } = await import("rolldown");
+  const { output } = await build({
+    cwd: root,
+    input: join(web, "main.ts"),
+    platform: "browser",
+    transform: { target: "es2022", inject: { uPlot: "uplot" } },
+    write: false,
+    output: { format: "esm", minify: true, comments: false },
+  });
+  return output[0].code;
+}
+
+/** @param {string} folder @param {string} name */
+function read(folder, name) {
+  return readFileSync(join(folder, name), "utf8");
+}
