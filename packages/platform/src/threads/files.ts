@@ -1,4 +1,5 @@
 import fs from "node:fs";
+import { dirname } from "node:path";
 import { isMainThread } from "node:worker_threads";
 import { errnoOf } from "@d-engine/core";
 import { type Priority, TRANSFER_BYTES_MAX } from "./call-thread.js";
@@ -14,8 +15,8 @@ export interface SmallFile {
 
 /** The part of `node:fs/promises` that the engine uses, without the thread pool of Node.js. */
 export const files = {
-  stat: (path: string) => quickCall((): fs.Stats => fs.statSync(path)),
-  lstat: (path: string) => quickCall((): fs.Stats => fs.lstatSync(path)),
+  stat: (path: string) => quickCall((): fs.Stats => hidingSocket(path, fs.statSync(path))),
+  lstat: (path: string) => quickCall((): fs.Stats => hidingSocket(path, fs.lstatSync(path))),
   readdir: (path: string) => quickCall(() => fs.readdirSync(path)),
   realpath: (path: string) => quickCall(() => fs.realpathSync.native(path)),
   /** Only for small files. */
@@ -82,4 +83,13 @@ export const descriptors = {
 
 function lengthOf(bytes: Uint8Array): number {
   return Math.min(bytes.length, TRANSFER_BYTES_MAX);
+}
+
+/**
+ * While the last `stat` of a thread has found a socket, `realpathSync` of Node.js 20 does not resolve
+ * symbolic links. An `import()` under pnpm would then load a package twice, or miss its dependencies.
+ */
+function hidingSocket(path: string, stats: fs.Stats): fs.Stats {
+  if (stats.isSocket()) fs.statSync(dirname(path), { throwIfNoEntry: false });
+  return stats;
 }
