@@ -1,17 +1,17 @@
 import { checkOf, declareCall, isFunction, isOptions, isText } from "@d-engine/client/internal";
-import { CopyGroup, isFrameworkHelper } from "@d-engine/coordination/internal";
+import { CopyGroup } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { reloadOnEdits } from "./next-reload.js";
-import { isBuilding } from "./phase.js";
+import { isBuilding, isHelper } from "./phase.js";
 import { processWide } from "./process-wide.js";
+import { reloadOnEdits } from "./reload-on-edits.js";
 import { Shutdown } from "./shutdown.js";
 
 /** Options for `runInBackground`. */
 export interface BackgroundOptions {
   /**
-   * For Next.js, the path of a route handler that imports this module, such as `/admin`. The
-   * development server compiles an edit only for a request. So d-engine sends an `OPTIONS` request
-   * to this path whenever you save a source file. The option has no effect anywhere else.
+   * The path of a route that imports this module, such as `/admin`. A development server compiles
+   * an edit only when a request needs it. So d-engine sends a `HEAD` request to this path whenever
+   * you save a source file. The option has an effect only if `NODE_ENV` is `development`.
    * @defaultValue an edit takes effect with your next request to a route that imports this module
    */
   readonly reloadRoute?: string;
@@ -53,7 +53,7 @@ export async function runInBackground(
   options: BackgroundOptions = {},
 ): Promise<void> {
   checkArguments({ name, start, options });
-  if (isBuilding() || isFrameworkHelper() || Shutdown.ofProcess().isStoppingWork) return;
+  if (isBuilding() || isHelper() || Shutdown.ofProcess().isStoppingWork) return;
   const all = processWide("background", () => new Map<string, Background>());
   const previous = all.get(name);
   if (previous && process.env.NODE_ENV === "production") return await previous.started;

@@ -1,5 +1,6 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { Server, ServerResponse } from "node:http";
+import { processWide } from "./process-wide.js";
 
 interface Exchange {
   readonly server: Server;
@@ -12,7 +13,11 @@ export class HttpServers {
   readonly #open = new Map<Server, Promise<void>>();
   #isStopping = false;
 
-  constructor() {
+  static ofProcess(): HttpServers {
+    return processWide("http-servers", () => new HttpServers());
+  }
+
+  private constructor() {
     subscribe("http.server.request.start", (message) => {
       const { server, response } = message as Exchange;
       this.#add(server);
@@ -37,6 +42,15 @@ export class HttpServers {
       server,
       closed.then(() => void this.#open.delete(server)),
     );
+  }
+
+  /** The origin of the server that has had the first request, if it has a TCP port. */
+  get firstOrigin(): string | undefined {
+    const [server] = this.#open.keys();
+    const bound = server?.address();
+    if (!bound || typeof bound === "string") return undefined;
+    const host = bound.address.replace(/^(?:::|0\.0\.0\.0)$/, "localhost");
+    return `http://${host.includes(":") ? `[${host}]` : host}:${bound.port}`;
   }
 
   /** Ends each connection after its current request. Resolves when the first server has closed. */

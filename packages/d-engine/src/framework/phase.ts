@@ -1,4 +1,4 @@
-import { isFrameworkBuild } from "@d-engine/coordination/internal";
+import { isFrameworkBuild, isFrameworkHelper } from "@d-engine/coordination/internal";
 
 /** These tools prerender in their own process, and set no variable that says so. */
 const buildTool = /[\\/]node_modules[\\/].*\b(?:vite|nuxt|nuxi|nitro|astro|react-router|vinxi)\b/;
@@ -7,6 +7,11 @@ export function isBuilding(): boolean {
   const [, program = "", ...args] = process.argv;
   const isBuildCommand = args.includes("build") || args.includes("generate");
   return isFrameworkBuild() || (isBuildCommand && buildTool.test(program));
+}
+
+/** Whether the server has started this process or thread, and ends it. One may run a handler file. */
+export function isHelper(): boolean {
+  return isFrameworkHelper() || Symbol.for("d-engine.job-runner") in globalThis;
 }
 
 /** The origin of this process's Next.js server, if it has one. */

@@ -9,6 +9,7 @@ import { processWide } from "./process-wide.js";
 export const SHUTDOWN_TIMEOUT_MS = 20_000;
 /** After the engine has closed, the application's own signal handlers get this long to finish. */
 const cleanupMs = 3_000;
+const developmentMs = 500;
 /** npm forwards a Ctrl-C that its child has received too. A later one is the user's second. */
 const repeatMs = 1_000;
 
@@ -24,11 +25,12 @@ type ExitCode = Parameters<typeof process.exit>[0];
  * expects the event loop to run empty. Other frameworks do not handle signals at all.
  */
 export class Shutdown {
-  readonly #servers = new HttpServers();
+  readonly #servers = HttpServers.ofProcess();
   /** Each engine's `closeTimeoutMs`. */
   readonly #engines = new Map<Engine, number>();
   readonly #work = new Set<() => Promise<void>>();
   #begun: { readonly atMs: number; readonly exit: typeof process.exit } | undefined;
+  #wantedExit: { readonly code: ExitCode } | undefined;
   #isStoppingWork = false;
 
   static ofProcess(): Shutdown {
@@ -69,6 +71,8 @@ export class Shutdown {
 
   #onSignal(signal: Signal): void {
     if (this.#begun === undefined) void this.#run(isHandled(signal) ? undefined : { code: 0 });
+    // Vite cleans up, removes its listener and sends the signal again, expecting to be killed.
+    else if (this.#wantedExit === undefined && !isHandled(signal)) process.exit(0);
     else if (signal === "SIGINT" && nodeClock.nowMs() - this.#begun.atMs > repeatMs)
       this.#begun.exit.call(process, 130);
   }
@@ -79,19 +83,20 @@ export class Shutdown {
     const { timeoutMs } = this;
     this.#begun = { atMs: nodeClock.nowMs(), exit };
     const kept = nodeClock.keepProcess?.();
-    let wanted = ownExit;
+    this.#wantedExit = ownExit;
     const exitWanted = new Promise<void>((resolve) => {
-      if (wanted !== undefined) resolve();
+      if (ownExit !== undefined) resolve();
       process.exit = ((code) => {
-        wanted ??= { code };
+        this.#wantedExit ??= { code };
         resolve();
       }) as typeof exit;
     });
-    if (!(await settlesWithin(nodeClock, this.#finishRequests(exitWanted), timeoutMs))) {
-      process.emitWarning(
-        `closing the HTTP connections that are still open after ${timeoutMs} ms (closeTimeoutMs)`,
-        { code: "D_ENGINE_SHUTDOWN" },
-      );
+    // A development server has connections that never end.
+    const isDevelopment = process.env.NODE_ENV === "development";
+    const requestsMs = isDevelopment ? developmentMs : timeoutMs;
+    if (!(await settlesWithin(nodeClock, this.#finishRequests(exitWanted), requestsMs))) {
+      const message = `closing the HTTP connections that are still open after ${timeoutMs} ms (closeTimeoutMs)`;
+      if (!isDevelopment) process.emitWarning(message, { code: "D_ENGINE_SHUTDOWN" });
       void this.#servers.close();
       this.#servers.disconnect();
     }
@@ -102,8 +107,9 @@ export class Shutdown {
     ]);
     kept?.cancel();
     process.exit = exit;
+    const wanted = this.#wantedExit;
     // The wait lets warnings print.
-    if (wanted !== undefined) setImmediate(() => process.exit(wanted?.code ?? process.exitCode));
+    if (wanted !== undefined) setImmediate(() => process.exit(wanted.code ?? process.exitCode));
     else nodeClock.setTimer(cleanupMs, () => process.exit());
   }
 

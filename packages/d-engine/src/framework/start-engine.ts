@@ -3,7 +3,7 @@ import type { Engine } from "../engine.js";
 import { type SharedConfig, SharedEngine } from "../shared/shared-engine.js";
 import { startConfigOf } from "../start-config.js";
 import { startBuildEngine } from "./build-engine.js";
-import { isBuilding } from "./phase.js";
+import { isBuilding, isHelper } from "./phase.js";
 import { processWide } from "./process-wide.js";
 import { SHUTDOWN_TIMEOUT_MS, Shutdown } from "./shutdown.js";
 
@@ -54,6 +54,7 @@ function inProject(dataDir: string | URL): string | URL {
 }
 
 async function start(config: SharedConfig): Promise<SharedEngine> {
+  if (isHelper()) return await SharedEngine.start(config);
   const closeTimeoutMs = config.closeTimeoutMs ?? SHUTDOWN_TIMEOUT_MS;
   const shutdown = Shutdown.ofProcess();
   const engine = await SharedEngine.start({ ...config, closeTimeoutMs });

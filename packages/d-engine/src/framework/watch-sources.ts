@@ -42,7 +42,8 @@ export function watchSources(
   /** Returns whether `folder` contains sources. */
   const add = (folder: string): boolean => {
     try {
-      if (!lstatSync(folder).isDirectory()) return false;
+      // With `bigint`, a socket does not disturb `import()`; see `hidingSocket`.
+      if (!lstatSync(folder, { bigint: true }).isDirectory()) return false;
       if (watchers.size === foldersMax) throw new RangeError(`more than ${foldersMax} folders`);
       const watcher = watch(folder, { persistent: false }, onChange.bind(undefined, folder));
       watchers.set(folder, watcher.on("error", report));

@@ -11,3 +11,5 @@ const service = new RunnerService(
 
 // A thread's uncaught exception reaches the worker anyway.
 if (isMainThread) process.on("uncaughtExceptionMonitor", (error) => service.onUncaught(error));
+// A handler file may import the module that starts the workers, so `runInBackground` checks this.
+Reflect.set(globalThis, Symbol.for("d-engine.job-runner"), true);

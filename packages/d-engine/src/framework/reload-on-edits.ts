@@ -1,43 +1,44 @@
 import type { Timer } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
+import { HttpServers } from "./http-servers.js";
 import { nextOrigin } from "./phase.js";
 import { processWide } from "./process-wide.js";
 import { watchSources } from "./watch-sources.js";
 
 interface Reloaded {
   readonly route: string;
-  /** How often the module has been evaluated. A route evaluates its own copy. */
+  /** How often the module has been evaluated. In Next.js, a route evaluates its own copy. */
   readonly loads: number;
 }
 
-/** Next.js must see an edit before the request. The second request covers a slow file watcher. */
+/** The framework must see an edit before the request. The second request covers a slow file watcher. */
 const delaysMs = [300, 3_000];
 const compileTimeoutMs = 60_000;
 
-/** Makes the development server of Next.js compile and load `route` after every edit. */
+/** Makes the development server compile and load `route` after every edit. */
 export function reloadOnEdits(name: string, route: string): void {
-  const origin = nextOrigin();
-  if (origin === undefined || process.env.NODE_ENV !== "development") return;
-  const all = processWide("reloaded", () => followEdits(origin));
+  if (process.env.NODE_ENV !== "development") return;
+  const all = processWide("reloaded", followEdits);
   all.set(name, { route, loads: (all.get(name)?.loads ?? 0) + 1 });
 }
 
-function followEdits(origin: string): Map<string, Reloaded> {
+function followEdits(): Map<string, Reloaded> {
   const all = new Map<string, Reloaded>();
   const request = async (name: string, route: string): Promise<void> => {
+    const origin = nextOrigin() ?? HttpServers.ofProcess().firstOrigin;
+    if (origin === undefined) return;
     const signal = AbortSignal.timeout(compileTimeoutMs);
-    const response = await fetch(origin + route, { method: "OPTIONS", redirect: "manual", signal });
-    await response.body?.cancel();
+    const response = await fetch(origin + route, { method: "HEAD", redirect: "manual", signal });
     // Next.js reports an error in the edited code itself.
-    if (response.status === 500 || all.get(name)!.loads > 1) return;
+    if (origin !== nextOrigin() || response.status === 500 || all.get(name)!.loads > 1) return;
     warn(
-      `OPTIONS ${route} (status ${response.status}) did not load runInBackground(${JSON.stringify(name)}). ` +
+      `HEAD ${route} (status ${response.status}) did not load runInBackground(${JSON.stringify(name)}). ` +
         "Set reloadRoute to a route handler that imports that module, and let the request through your proxy or middleware",
     );
   };
   const reload = (): void => {
     for (const [name, { route }] of all)
-      request(name, route).catch((error: unknown) => warn(`OPTIONS ${route} failed: ${error}`));
+      request(name, route).catch((error: unknown) => warn(`HEAD ${route} failed: ${error}`));
   };
   let timers: Timer[] = [];
   const onEdit = (): void => {
