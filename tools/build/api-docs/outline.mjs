@@ -129,6 +129,16 @@ own web server, and \`checkHealth\` returns the problems that the page would sho
     last: [],
   },
   {
+    file: "framework.md",
+    title: "Frameworks",
+    specifier: "d-engine/framework",
+    introduction: `These functions run d-engine in a framework that owns the process, such as Next.js or SvelteKit. The guide is
+[Frameworks](../frameworks.md).`,
+    imports: ["runInBackground", "startEngine"],
+    first: [section("Start the engine and your workers", "startEngine runInBackground")],
+    last: [],
+  },
+  {
     file: "adapters.md",
     title: "Adapters",
     specifier: "d-engine/adapters",

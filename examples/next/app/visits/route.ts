@@ -1,18 +1,9 @@
-import { SharedEngine } from "d-engine";
-import { withLock } from "d-engine/coordination";
+import { counter } from "d-engine/coordination";
+import { engine } from "../../shop";
+
+const visits = counter(engine.client(), "visits");
 
 /** Counts a visit, no matter which server process handles it. */
 export async function POST(): Promise<Response> {
-  // Returns the engine that `register` started. Closing this handle leaves it running.
-  const engine = await SharedEngine.start(process.env.DATA_DIR ?? "./data");
-  try {
-    const client = engine.client();
-    return await withLock(client, "visits", async () => {
-      const visits = Number((await client.getString("visits")) ?? 0) + 1;
-      await client.put("visits", String(visits));
-      return Response.json({ visits });
-    });
-  } finally {
-    await engine.close();
-  }
+  return Response.json({ visits: await visits.add(1) });
 }

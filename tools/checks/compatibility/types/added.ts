@@ -5,6 +5,8 @@
 export const ADDED: Readonly<Record<string, readonly string[]>> = {
   "d-engine": ["PagesOptions"],
   "d-engine/client": ["PagesOptions"],
+  "d-engine/console": ["consoleFetchHandler"],
+  "d-engine/framework": ["BackgroundOptions", "runInBackground", "startEngine"],
   "d-engine/jobs": [
     "CancelOptions",
     "JobCanceledError",

@@ -1,0 +1,87 @@
+import { spawn } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
+import { expect, onTestFailed, onTestFinished } from "vitest";
+import { nodeBinary } from "./node-binary.mjs";
+import { packRoot } from "./pack-packages.js";
+import { runTool } from "./run-tool.js";
+import { userEnvironment } from "./user-environment.js";
+
+const root = join(import.meta.dirname, "..", "..", "..");
+const patiently = { timeout: 120_000 };
+
+export type ExampleServer = Awaited<ReturnType<ExampleApp["serve"]>>;
+
+/** A copy of a framework's example, with d-engine installed from the packed file. */
+export class ExampleApp {
+  readonly folder = mkdtempSync(join(tmpdir(), "example-"));
+  readonly #env: NodeJS.ProcessEnv;
+
+  private constructor(node: string) {
+    const settings = { CLEANUP: "* * * * * *", ADMIN_PASSWORD: "secret", DATA_DIR: undefined };
+    this.#env = { ...userEnvironment(node), ...settings, NEXT_TELEMETRY_DISABLED: "1" };
+    onTestFinished(() => rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 }));
+  }
+
+  static async install(name: string): Promise<ExampleApp> {
+    const app = new ExampleApp(await nodeBinary(root, 24));
+    cpSync(join(root, "examples", name), app.folder, { recursive: true });
+    const archive = await packRoot(root, app.folder);
+    await app.run(`npm install --no-audit --no-fund --prefer-offline esbuild "${archive}"`);
+    return app;
+  }
+
+  /** Resolves to all that the command has printed. */
+  run(command: string, cwd = this.folder): Promise<string> {
+    return runTool("sh", ["-c", `${command} 2>&1`], { cwd, env: this.#env });
+  }
+
+  edit(file: string, before: string, after: string): void {
+    const text = readFileSync(join(this.folder, file), "utf8");
+    expect(text).toContain(before);
+    writeFileSync(join(this.folder, file), text.replace(before, after));
+  }
+
+  /** Starts a server that listens on `$PORT`. */
+  async serve(command: string, settings: NodeJS.ProcessEnv = {}) {
+    const [host, port] = ["127.0.0.1", await freePort()];
+    const env = { ...this.#env, HOST: host, HOSTNAME: host, PORT: String(port), ...settings };
+    const child = spawn("sh", ["-c", `exec ${command} 2>&1`], {
+      cwd: this.folder,
+      env,
+      detached: true,
+    });
+    let [output, hasEnded] = ["", false];
+    child.stdout.on("data", (chunk) => (output += chunk));
+    const ended = new Promise((resolve) => child.on("close", resolve)).finally(() => {
+      hasEnded = true;
+    });
+    /** Signals the whole process group, as a terminal does. */
+    const stop = (signal: NodeJS.Signals) => {
+      if (!hasEnded) process.kill(-child.pid!, signal);
+      return ended;
+    };
+    onTestFailed(() => console.error(`${command} printed:\n${output}`));
+    onTestFinished(async () => void (await stop("SIGKILL")));
+    const isListening = () =>
+      new Promise((resolve) => {
+        const socket = connect(port, host, () => resolve(socket.destroy().destroyed));
+        socket.on("error", () => resolve(false));
+      });
+    await expect.poll(isListening, patiently).toBe(true);
+    const url = `http://${host}:${port}`;
+    const ask = async (path: string, init?: RequestInit) =>
+      (await (await fetch(url + path, init)).json()) as { id: string; result: string };
+    const headers = { "content-type": "application/octet-stream" };
+    return {
+      ...{ url, headers, stop, isListening },
+      output: () => output,
+      prints: async (text: string) => await expect.poll(() => output, patiently).toContain(text),
+      order: async (body: string) => (await ask("/orders", { method: "POST", headers, body })).id,
+      result: async (id: string) => (await ask(`/orders?id=${id}`)).result,
+    };
+  }
+}

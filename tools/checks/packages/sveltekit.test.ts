@@ -1,0 +1,14 @@
+import { it } from "vitest";
+import { hasChromium } from "../../../packages/d-engine/test/chromium.js";
+import { liveThrough } from "./app-life.js";
+import { ExampleApp } from "./example-app.js";
+
+it("examples/sveltekit works from development to its second deploy", async ({ skip }) => {
+  skip(!hasChromium, "needs Chromium");
+  await liveThrough(await ExampleApp.install("sveltekit"), {
+    shop: "src/shop.server.ts",
+    develop: "node node_modules/vite/bin/vite.js dev --host 127.0.0.1 --port $PORT",
+    start: "node build",
+    exitCode: 0,
+  });
+}, 600_000);
