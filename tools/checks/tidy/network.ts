@@ -8,6 +8,8 @@ const allowedFolders: readonly RegExp[] = [
   /^packages\/rpc\/src\/client\//,
   /^packages\/server\/src\/wire\//,
   /^packages\/backup\/src\/targets\/s3\/http-request\.ts$/,
+  // Requests to the process's own development server.
+  /^packages\/d-engine\/src\/framework\/reload-on-edits\.ts$/,
   // Local sockets inside a data directory.
   /^packages\/storage\/src\/node\//,
   /^packages\/platform\/src\//,

@@ -22,7 +22,7 @@ export function findLeftovers(file: SourceFile): Violation[] {
 
 /** Finds default exports. Named exports are the same everywhere and can be searched for. */
 export function findDefaultExports(file: SourceFile): Violation[] {
-  if (/(?:^vitest|\/next)\.config\.\w+$/.test(file.path)) return []; // these tools require one
+  if (/(?:^vitest|\/next|\/vite)\.config\.\w+$/.test(file.path)) return []; // these tools require one
   if (file.path.endsWith("/handler-main.ts")) return []; // so does `queue.work` of a file
   const pattern = /\bexport\s+default\b|\bexport\s*\{[^}]*\bas\s+default\b/g;
   return matches(file, "code", pattern, () => "has a default export; use a named export");

@@ -1,5 +1,6 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { Server, ServerResponse } from "node:http";
+import { nodeClock } from "@d-engine/server";
 import { processWide } from "./process-wide.js";
 
 interface Exchange {
@@ -28,7 +29,7 @@ export class HttpServers {
       const { server } = message as Exchange;
       this.#add(server);
       if (this.#isStopping && !server.listening && this.#open.has(server))
-        setImmediate(() => server.closeIdleConnections());
+        nodeClock.defer(() => server.closeIdleConnections());
     });
   }
 

@@ -27,8 +27,10 @@ function followEdits(): Map<string, Reloaded> {
   const request = async (name: string, route: string): Promise<void> => {
     const origin = nextOrigin() ?? HttpServers.ofProcess().firstOrigin;
     if (origin === undefined) return;
-    const signal = AbortSignal.timeout(compileTimeoutMs);
-    const response = await fetch(origin + route, { method: "HEAD", redirect: "manual", signal });
+    const timeout = new AbortController();
+    const timer = nodeClock.setTimer(compileTimeoutMs, () => timeout.abort());
+    const options = { method: "HEAD", redirect: "manual", signal: timeout.signal } as const;
+    const response = await fetch(origin + route, options).finally(() => timer.cancel());
     // Next.js reports an error in the edited code itself.
     if (origin !== nextOrigin() || response.status === 500 || all.get(name)!.loads > 1) return;
     warn(

@@ -105,11 +105,12 @@ export class Shutdown {
       ...[...this.#work].map((stop) => settlesWithin(nodeClock, stop(), timeoutMs)),
       ...[...this.#engines.keys()].map((engine) => engine.close()),
     ]);
+    // Lets warnings print.
+    await new Promise<void>((resolve) => nodeClock.defer(resolve));
     kept?.cancel();
     process.exit = exit;
     const wanted = this.#wantedExit;
-    // The wait lets warnings print.
-    if (wanted !== undefined) setImmediate(() => process.exit(wanted.code ?? process.exitCode));
+    if (wanted !== undefined) process.exit(wanted.code ?? process.exitCode);
     else nodeClock.setTimer(cleanupMs, () => process.exit());
   }
 
