@@ -117,6 +117,11 @@ describe("d-engine console next to an application", () => {
     beforeAll(async () => {
       await ensureBuilt(["packages/console/web"]);
       browser = await openBrowser();
+      // The console serves only a bundle, but some tests call single modules.
+      await browser.page.context().route("**/modules/*.js", (route, request) => {
+        const name = request.url().split("/").at(-1)!;
+        return route.fulfill({ path: join(import.meta.dirname, "../../console/dist/web", name) });
+      });
       await browser.page.goto(site.url);
     });
 
@@ -152,7 +157,7 @@ describe("d-engine console next to an application", () => {
     it("reveals hidden characters in any text that it displays", async () => {
       const made = String.raw`element("p", { title: "\u202e" }, "\u200b").outerHTML`;
       const html = await browser.page.evaluate(
-        `import("/console/element.js").then(({ element }) => ${made})`,
+        `import("/modules/element.js").then(({ element }) => ${made})`,
       );
       expect(html).toBe(String.raw`<p title="\u202e">\u200b</p>`);
     });
@@ -162,7 +167,7 @@ describe("d-engine console next to an application", () => {
       await page.route("**/api/fake", (route) =>
         route.fulfill({ body: 'event: zone\ndata: "a\u2028b"\n\n' }),
       );
-      const read = `import("/console/event-source.js").then(async ({ readEvents }) => {
+      const read = `import("/modules/event-source.js").then(async ({ readEvents }) => {
         const seen = [];
         await readEvents("fake", {}, { zone: (text) => seen.push(text) });
         return seen;
