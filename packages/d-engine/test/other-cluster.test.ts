@@ -1,8 +1,28 @@
 import { join } from "node:path";
 import { connect, connectAdmin, connectAuth } from "@d-engine/client";
+import { connectAdminLike, nodeChannel } from "@d-engine/client/internal";
 import { freePort } from "@d-engine/harness";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { base64, consoleCall } from "./console-call.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
+
+/** Returns what a member's console first learns about member 1. */
+async function firstPollOf(address: string | undefined): Promise<unknown> {
+  const headers = { "content-type": "application/json", "x-d-engine-console": "1" };
+  const { body } = await fetch(`http://${address}/api/overview`, {
+    method: "POST",
+    headers,
+    body: "{}",
+  });
+  let events = "";
+  for await (const chunk of body!) {
+    events += Buffer.from(chunk).toString();
+    const entries = (events.match(/\{"id":1,.*?\}/g) ?? []).map((text) => JSON.parse(text));
+    const known = entries.find(({ role, problem }) => role !== null || problem !== null);
+    if (known !== undefined) return known;
+  }
+  return undefined;
+}
 
 describe("an address that now belongs to another cluster", () => {
   it("fails every call from a client that knows the original cluster's ID", async () => {
@@ -20,6 +40,8 @@ describe("an address that now belongs to another cluster", () => {
     await expect(client.getString("rate")).rejects.toThrow(both);
     await expect(client.put("rate", "ours")).rejects.toMatchObject({ outcome: "rejected" });
     await expect(client.delete("rate")).rejects.toThrow(both);
+    await using alike = connectAdminLike(client);
+    await expect(alike.status()).rejects.toThrow(both);
     const pinned = { clusterId, timeoutMs: 600 };
     await using admin = connectAdmin([listen], pinned);
     await expect(admin.removeMember(1)).rejects.toThrow(both);
@@ -33,21 +55,40 @@ describe("an address that now belongs to another cluster", () => {
     expect(await stranger.getString("rate")).toBe("theirs");
   });
 
-  it("gets no admin or auth call that a member forwards to its old leader", async () => {
+  it("gets no call that a member forwards to its old leader", async () => {
     const base = temporaryDirectory();
     const [listen, own] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-    const leader = await engineIn(join(base, "leader"), { listen });
+    const leader = await engineIn(join(base, "leader"), { listen, etcd: true });
     const joining = { nodeId: 2, listen: own, join: listen, joinAs: "readOnly" } as const;
-    const member = await engineIn(join(base, "member"), joining);
+    const member = await engineIn(join(base, "member"), {
+      ...joining,
+      adminListen: "127.0.0.1:0",
+      console: "full",
+      etcd: true,
+      requestTimeoutMs: 1_500,
+    });
     await member.waitReady();
     await leader.close();
-    const theirs = await engineIn(join(base, "theirs"), { listen });
+    const theirs = await engineIn(join(base, "theirs"), { listen, etcd: true });
 
     const calls = [
       member.auth.addRole("ours", { timeoutMs: 1_500 }),
       member.admin.addMember({ id: 7, address: "127.0.0.1:1" }, { timeoutMs: 1_500 }),
     ];
-    await Promise.all(calls.map((call) => expect(call).rejects.toThrow()));
+    const channel = nodeChannel(own, { answerBytesMax: -1 });
+    onTestFinished(() => channel.close());
+    // A PutRequest for the key "k".
+    const put = Buffer.from("\n\x01k");
+    const [byConsole, byEtcd, polled] = await Promise.all([
+      consoleCall(member.adminAddress, "put", { key: base64("k"), modRevision: 0 }),
+      new Promise((done) => channel.ask({ path: "/etcdserverpb.KV/Put" }, put, done)),
+      firstPollOf(member.adminAddress),
+      ...calls.map((call) => expect(call).rejects.toThrow()),
+    ]);
+    expect(byConsole.status).toBeGreaterThan(500);
+    expect(byEtcd).toMatchObject({ details: "etcdserver: no leader" });
+    expect(polled).toMatchObject({ id: 1, role: null });
+    expect(await theirs.client().get("k")).toBeUndefined();
     expect((await theirs.auth.describe()).roles.map(({ name }) => name)).not.toContain("ours");
     expect((await theirs.admin.members()).members).toHaveLength(1);
   });

@@ -60,6 +60,7 @@ export { listSharers, type Sharer } from "./local/sharers.js";
 export { DirectoryStandby } from "./local/standby/directory-standby.js";
 export { InProcessStandby } from "./local/standby/in-process-standby.js";
 export { followStartup } from "./local/startup-marker.js";
+export { callerLink } from "./node-client.js";
 export { recordedDamage } from "./observability/damage-reporter.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX } from "./observability/node-registry.js";

@@ -27,8 +27,7 @@ function sharedPeersOf(node: KvNode, security: Security): RemoteClient {
   const known = peerClients.get(node);
   if (known !== undefined) return known;
   const options = { ...peerOptions(node, security), callsInFlightMax: QUEUE_LIMITS.callsMax };
-  const addresses = () => peerAddresses(node);
-  const peers = connectLazily(addresses(), options).endpointsFrom(addresses);
+  const peers = peerClient(node, options);
   peerClients.set(node, peers);
   void node.driver.closed.then(() => peers.close());
   return peers;
@@ -54,6 +53,22 @@ export function adminLink<Peers extends { close(): Promise<void> }>(
     connect: () => connect(() => peerAddresses(node), options()),
     isRefusal: (error) => isEngineError(error, "NOT_LEADER"),
   });
+}
+
+/** Creates the link that forwards the writes of a remote caller, who has `token` or is anonymous. */
+export function callerLink(
+  node: LocalNode,
+  security: Security,
+  timeoutMs: number,
+  token: string | undefined,
+): LeaderLink<RemoteClient> {
+  const connect = () => peerClient(node, { ...peerOptions(node, security), token });
+  return new LeaderLink({ node, clock: nodeClock, timeoutMs, connect });
+}
+
+function peerClient(node: LocalNode, options: ConnectOptions): RemoteClient {
+  const addresses = () => peerAddresses(node);
+  return connectLazily(addresses(), options).endpointsFrom(addresses);
 }
 
 /** A peer's address may since belong to another cluster, so every call names this one. */

@@ -9,6 +9,8 @@ import type { RequestLimits } from "./request-limits.js";
 export interface ConnectionPorts {
   /** Creates a channel to the node at `address` (`host:port`). The channel connects lazily. */
   readonly openChannel: (address: string) => NodeChannel;
+  /** Returns the id of the cluster that the channels are pinned to, once it is known. */
+  readonly clusterId?: () => string | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** @defaultValue limits that fit the default settings of common proxies */

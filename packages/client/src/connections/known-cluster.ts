@@ -55,6 +55,7 @@ export function withinCluster(ports: ConnectionPorts, clusterId?: string): Conne
   const cluster = new KnownCluster(clusterId);
   return {
     ...ports,
+    clusterId: () => cluster.id,
     openChannel: (address) => new ClusterChannel(address, ports.openChannel(address), cluster),
   };
 }

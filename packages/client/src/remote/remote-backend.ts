@@ -40,6 +40,8 @@ export interface ClientPorts {
   readonly transport: ClientTransport;
   readonly clock: Clock;
   readonly random: Random;
+  /** Returns the id of the cluster that the transport is pinned to, once it is known. */
+  readonly clusterId?: () => string | undefined;
   /** Overrides the limit on the client's open watches. */
   readonly watchesMax?: number;
   /** Returns a time before which the default timeouts of streams do not begin to count. */

@@ -25,6 +25,7 @@ import { type ClientPorts, RemoteBackend } from "./remote-backend.js";
 export class RemoteClient extends PrimaryClient implements EngineClient {
   readonly #options: ResolvedConnectOptions;
   readonly #backend: RemoteBackend;
+  readonly #clusterId: ClientPorts["clusterId"];
   readonly #watchesOf = new WeakMap<object, Set<{ close(): void }>>();
 
   constructor(options: ResolvedConnectOptions, ports: ClientPorts) {
@@ -32,11 +33,13 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
     super(backend);
     this.#backend = backend;
     this.#options = options;
+    this.#clusterId = ports.clusterId;
   }
 
   /** A getter, so that logging the client does not show its credentials. @internal */
   get connectOptions(): ResolvedConnectOptions {
-    return this.#options;
+    // A second client with these options must stay in the cluster that this one has found.
+    return { ...this.#options, clusterId: this.#clusterId?.() ?? this.#options.clusterId };
   }
 
   /**

@@ -72,7 +72,11 @@ export class OtherMembers {
       const member = known ?? {
         address,
         // Status requests need no credentials.
-        admin: connectAdmin([address], { tls: security.clientTls, connectTimeoutMs: timeoutMs }),
+        admin: connectAdmin([address], {
+          clusterId: node.identity.clusterId,
+          tls: security.clientTls,
+          connectTimeoutMs: timeoutMs,
+        }),
         heard: undefined,
         isPolling: false,
       };

@@ -1,9 +1,9 @@
-import { connectLazily } from "@d-engine/client";
 import { type KvWriteOutcome, spanOf } from "@d-engine/client/internal";
 import { encodeKvWrite, type KvQuery, Slab, stringToKey } from "@d-engine/codec";
 import { realTime } from "@d-engine/core";
 import { type KvEvent, recordValue, visibleLease } from "@d-engine/kv";
-import { type Actor, type LocalWatch, mayBeForwarded, type StartedKvNode } from "@d-engine/server";
+import type { Actor, LocalWatch, StartedKvNode } from "@d-engine/server";
+import { callerLink } from "@d-engine/server/internal";
 import type { Change, ChangeSink, ResultOf, Store } from "./store.js";
 
 /** Bytes of events to take per event-loop iteration. */
@@ -45,18 +45,15 @@ async function carry(
 ): Promise<KvWriteOutcome> {
   const { node, security } = started;
   const options = { timeoutMs: timeoutOf(started) };
-  try {
+  const here = async (): Promise<KvWriteOutcome> => {
     const outcome = await node.write(bytes, { ...options, caller });
     return { ...outcome, detail: outcome.detail };
-  } catch (error) {
-    const { configuration, nodeId } = node.status();
-    const others = configuration.members.filter(({ id }) => id !== nodeId);
-    if (!mayBeForwarded(error) || others.length === 0) throw error;
-    // Console writes are rare, so each one gets its own connection.
-    const addresses = others.map(({ address }) => address);
-    await using remote = connectLazily(addresses, { token, tls: security.clientTls });
-    return await remote.carry(bytes, options);
-  }
+  };
+  // Console writes are rare, so each one gets its own connection.
+  const link = callerLink(node, security, options.timeoutMs, token);
+  return await link
+    .atLeader(here, (peers, left) => peers.carry(bytes, left), options)
+    .finally(() => link.close());
 }
 
 /** Drains the watch, one slice per event-loop iteration, before its buffer can overflow. */

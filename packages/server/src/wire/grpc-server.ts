@@ -223,7 +223,7 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   });
   const services = {
     own: forClients.map((service) => relay.serving(service)),
-    other: other?.services ?? [],
+    other: (other?.services ?? []).map((service) => ofCluster(clusterId, service)),
     raft: options.peers === undefined ? [] : peerServices(options.peers, snapshotSource(options)),
   };
   const userNamed = (name: string) => new CertificateCaller(name, () => node.auth.state, tokens);

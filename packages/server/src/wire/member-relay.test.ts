@@ -12,6 +12,7 @@ function relayed(kind: "unary" | "streaming", greet: (headers?: CallHeaders) => 
   return new Promise<CallStart>((resolve) => {
     const channel = { isUp: true, ask: resolve, open: resolve } as unknown as NodeChannel;
     const relay = new MemberRelay({
+      clusterId: "the relay's",
       others: () => [member],
       isOwn: () => false,
       open: () => channel,

@@ -33,6 +33,8 @@ import {
 import { tlsSourceOf } from "@d-engine/rpc/http2";
 
 export interface MemberRelaySetup {
+  /** Sent with calls that name no cluster, such as etcd's: another may have a member's address now. */
+  readonly clusterId: string;
   /** Returns the other members' addresses, as advertised to clients. */
   readonly others: () => readonly string[];
   /** Whether an address is this node's, for a caller that dialed `authority`. */
@@ -46,12 +48,13 @@ const answerBytesMax = -1;
 
 /** Creates a relay from a node to the other members in its current configuration. */
 export function memberRelay(
-  node: Pick<LocalNode, "status">,
+  node: Pick<LocalNode, "status" | "identity">,
   ownAddress: OwnAddress,
   clientTls: (() => ClientTls) | undefined,
 ): MemberRelay {
   const tls = tlsSourceOf(clientTls);
   return new MemberRelay({
+    clusterId: node.identity.clusterId,
     others: () => {
       const { configuration, nodeId } = node.status();
       return configuration.members.filter(({ id }) => id !== nodeId).map(({ address }) => address);
@@ -131,17 +134,30 @@ export class MemberRelay implements CallPassing {
     const channel = await this.reach(address);
     return await new Promise((resolve, reject) => {
       const { signal, timeoutMs } = call;
-      const cancel = channel.ask({ ...startOf(call), timeoutMs }, request, (answer) => {
-        signal.removeEventListener("abort", cancel);
-        if (answer instanceof Uint8Array) resolve({ body: answer });
-        else reject(errorOf(answer));
-      });
+      const cancel = channel.ask(
+        { ...startOf(call, this.#setup.clusterId), timeoutMs },
+        request,
+        (answer) => {
+          signal.removeEventListener("abort", cancel);
+          if (answer instanceof Uint8Array) resolve({ body: answer });
+          else if (!this.#isFromStranger(answer, call)) reject(errorOf(answer));
+          else reject(notRelayed(`${address} belongs to another cluster`));
+        },
+      );
       signal.addEventListener("abort", cancel, { once: true });
     });
   }
 
+  /** Whether another cluster has refused the call. A client that names its cluster checks that itself. */
+  #isFromStranger({ code, metadata }: CallEnd, { headers }: ServedRequest): boolean {
+    const { clusterId } = this.#setup;
+    const isOther = (metadata.get(CLUSTER_HEADER)[0] ?? clusterId) !== clusterId;
+    const isRefused = code === CALL_STATUS.FAILED_PRECONDITION;
+    return isOther && isRefused && headers.get(FOR_CLUSTER_HEADER)[0] === undefined;
+  }
+
   serve(address: string, call: ServedCall): ServedStream {
-    return new RelayedCall(call, this.reach(address));
+    return new RelayedCall(call, this.#setup.clusterId, this.reach(address));
   }
 
   /** @throws EngineError `CLUSTER_UNAVAILABLE`, which signals that the call had no effect */
@@ -167,11 +183,13 @@ class RelayedCall implements ServedStream {
   #toMember = 0;
   #toClient = 0;
 
-  constructor(call: ServedCall, connected: Promise<NodeChannel>) {
+  constructor(call: ServedCall, clusterId: string, connected: Promise<NodeChannel>) {
     this.#call = call;
     // Do not read from the client until the member is connected.
     call.setPaused(true);
-    connected.then((channel) => this.#open(channel)).catch((error: unknown) => call.end(error));
+    connected
+      .then((channel) => this.#open(channel, clusterId))
+      .catch((error: unknown) => call.end(error));
   }
 
   received(message: Uint8Array): void {
@@ -192,10 +210,10 @@ class RelayedCall implements ServedStream {
     this.#upstream?.cancel();
   }
 
-  #open(channel: NodeChannel): void {
+  #open(channel: NodeChannel, clusterId: string): void {
     if (this.#isOver) return;
     const call = this.#call;
-    const way = channel.open(startOf(call), {
+    const way = channel.open(startOf(call, clusterId), {
       received: (message) => {
         this.#toClient += message.length;
         if (this.#toClient > bufferedBytesMax) way.pause();
@@ -212,11 +230,12 @@ class RelayedCall implements ServedStream {
 }
 
 /** Builds the outbound call from the client's path and headers. */
-function startOf(call: ServedRequest) {
+function startOf(call: ServedRequest, clusterId: string) {
   const token = call.caller.tokenForMembers?.();
   return {
     path: call.path,
     headers: {
+      [FOR_CLUSTER_HEADER]: clusterId,
       ...copied(call.headers, ["authorization", "token", FOR_CLUSTER_HEADER]),
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       [PASSED_HEADER]: "1",
