@@ -67,6 +67,9 @@ describe.skipIf(!hasRedis)("examples/bullmq-from-redis", { timeout: 120_000 }, (
     await (await from.add("urgent", {}, { priority: 9 })).changePriority({ priority: 1 });
     await from.upsertJobScheduler("yearly", { pattern: "0 0 1 1 *" });
 
+    await from.updateJobProgress("own", { row: 5 });
+    await from.addJobLog("own", "began");
+
     await copy("mails", "mails");
     const { stdout } = await copy("mails", "mails");
     expect(stdout).toBe(
@@ -76,10 +79,56 @@ describe.skipIf(!hasRedis)("examples/bullmq-from-redis", { timeout: 120_000 }, (
     const waiting = await to.getWaiting();
     expect(waiting.map(({ name }) => name)).toEqual(["active", "waiting", "promoted"]);
     expect(waiting[1]).toMatchObject({ id: "own", data: { to: "ann" }, opts: { attempts: 7 } });
+    expect(waiting[1]!.progress).toEqual({ row: 5 });
+    expect((await to.getJobLogs("own")).logs).toEqual(["began"]);
     expect(await to.getPrioritized()).toMatchObject([{ name: "urgent", priority: 1 }]);
     const delayed = await to.getDelayed();
     expect(delayed).toMatchObject([{ name: "postponed" }]);
     expect(Math.abs(delayed[0]!.timestamp + delayed[0]!.delay - dueAt)).toBeLessThan(60_000);
+  });
+
+  it("copies limits, timestamps and deduplication ids, and names what it leaves", async () => {
+    const from = closing(new Queue("calls", { connection }));
+    const worker = closing(new Worker("calls", null, { connection }));
+    await from.add("done", {}, { deduplication: { id: "done", ttl: day } });
+    await (await worker.getNextJob("token"))!.moveToCompleted("", "token", false);
+    await from.add("retried", {}, { attempts: 2, deduplication: { id: "lasting" } });
+    await (await worker.getNextJob("token"))!.moveToFailed(new Error("down"), "token", false);
+    const times = { timestamp: Date.now() - 20 * day, delay: 30 * day };
+    await from.add("old", {}, { ...times, deduplication: { id: "timed", ttl: day } });
+    await from.setGlobalConcurrency(2);
+    await from.setGlobalRateLimit(10, 60_000);
+    await from.rateLimit(day);
+
+    const { stdout } = await copy("calls", "calls");
+    expect(stdout.match(/(?<=did not copy ).*/g)).toEqual([
+      "1 completed jobs",
+      "1 used attempts and their errors",
+      "1 deduplication ids of finished jobs",
+    ]);
+    const to = await copied("calls");
+    expect(await to.getGlobalConcurrency()).toBe(2);
+    expect(await to.getGlobalRateLimit()).toEqual({ max: 10, duration: 60_000 });
+    expect(await to.getRateLimitTtl()).toBeGreaterThan(day / 2);
+    expect(await to.getDelayed()).toMatchObject([times]);
+    expect(await to.getDeduplicationJobId("lasting")).toBe("redis-2");
+    expect(await to.getDeduplicationJobId("timed")).toBe("redis-3");
+  });
+
+  it("stops at a job whose id another job has", async () => {
+    const from = closing(new Queue("twins", { connection }));
+    await from.add("mail", { to: "ann" });
+    await from.add("mail", { to: "bob" }, { jobId: "redis-1" });
+    await expect(copy("twins", "twins")).rejects.toThrow("cannot copy job redis-1");
+  });
+
+  it("refuses a queue in which deduplication holds a job back", async () => {
+    const from = closing(new Queue("sync[1]", { connection }));
+    const add = () => from.add("sync", {}, { deduplication: { id: "a", keepLastIfActive: true } });
+    await add();
+    await closing(new Worker(from.name, null, { connection })).getNextJob("token");
+    await add();
+    await expect(copy("refused", from.name)).rejects.toThrow("holds a job back");
   });
 
   it("copies a scheduled run that is already due", async () => {
