@@ -158,6 +158,13 @@ describe("deploy/d-engine.service", () => {
   });
 });
 
+describe("docs/deploy-your-app.md", () => {
+  it.each([/^ +treekill: false,/m, /^KillMode=mixed$/m, /^OOMPolicy=continue$/m])(
+    "spares the programs that jobs run with %s",
+    (setting) => expect(readText("docs/deploy-your-app.md")).toMatch(setting),
+  );
+});
+
 describe("deploy/Dockerfile", () => {
   const lines = readText("deploy/Dockerfile").replaceAll("\\\n", "").split("\n");
   const all = (instruction: string) =>
