@@ -84,7 +84,7 @@ export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
  *
  * @example
  * const handler = consoleFetchHandler(engine, { basePath: "/admin/jobs" });
- * app.all("/admin/jobs/*", requireLogin, (c) => handler(c.req.raw)); // Hono
+ * export { handler as GET, handler as POST }; // Next.js: app/admin/jobs/[[...path]]/route.ts
  * @throws EngineError `INVALID_REQUEST` if `source` or an option is invalid, or an option is unknown.
  *   The handler rejects with this code if its argument is not a `Request`.
  */
@@ -95,7 +95,7 @@ export function consoleFetchHandler<Given extends Request = Request>(
   const mounted = mount("consoleFetchHandler", source, options);
   return async (request) => {
     // Frameworks have `Request` classes of their own, so `instanceof` would refuse too much.
-    if (typeof request?.headers?.get === "function") return await mounted.fetch(request);
+    if (typeof request?.headers?.get === "function") return await mounted.respond(request);
     const message =
       "consoleFetchHandler: pass the handler a web Request, such as event.request or c.req.raw; " +
       "for a request of node:http, use consoleHandler";

@@ -51,7 +51,7 @@ export class MountedConsole<Given extends object> {
   }
 
   /** Responds to a web `Request`. */
-  fetch(request: Given & Request): Promise<Response> {
+  respond(request: Given & Request): Promise<Response> {
     return new Promise((respond) => {
       const { basePath = "" } = this.#options;
       const { pathname } = new URL(request.url);
