@@ -146,7 +146,7 @@ async function writeQueue(queue) {
   }
 }
 
-/** @param {Queue} to @param {ReadQueue["jobs"][number]} read */
+/** @param {Pick<Queue, "name" | "add" | "getJob" | "getJobLogs">} to @param {ReadQueue["jobs"][number]} read */
 async function writeJob(to, { id, job, dueAt, logs, deduplicatesUntil }) {
   const options = Object.entries(job.opts).filter(([option]) => !usedOptions.includes(option));
   // BullMQ refuses a custom id that is a number or has a colon.

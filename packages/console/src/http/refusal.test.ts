@@ -1,13 +1,13 @@
-import type { IncomingMessage } from "node:http";
 import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { checkCall } from "./checks.js";
+import type { Exchange } from "./exchange.js";
 import { refusalOf } from "./refusal.js";
 
 it("a refusal includes the headers that HTTP requires for its status code", () => {
   const refused = (): unknown => {
     try {
-      checkCall({ method: "GET", headers: {} } as IncomingMessage);
+      checkCall({ method: "GET", headers: {} } as Exchange);
       return undefined;
     } catch (error) {
       return error;
