@@ -82,6 +82,7 @@ export {
   type ResolvedConnectOptions,
   resolveConnectOptions,
 } from "./connections/connect-options.js";
+export { memberToken } from "./connections/credentials.js";
 export { nodeChannel, socketPorts } from "./connections/default-ports.js";
 export { InboundStream } from "./connections/inbound-stream.js";
 export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./connections/known-cluster.js";

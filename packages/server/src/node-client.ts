@@ -1,4 +1,5 @@
 import { type ConnectOptions, connectLazily, type RemoteClient } from "@d-engine/client";
+import { memberToken } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { ForwardingClient, type KvNode, type LocalNode, QUEUE_LIMITS } from "@d-engine/node";
 import { LeaderLink, peerAddresses } from "@d-engine/node/internal";
@@ -74,5 +75,5 @@ function peerClient(node: LocalNode, options: ConnectOptions): RemoteClient {
 /** A peer's address may since belong to another cluster, so every call names this one. */
 function peerOptions(node: LocalNode, { clientTls: tls }: Security): ConnectOptions {
   const token = new ProgramToken(node);
-  return { clusterId: node.identity.clusterId, token: () => token.current(), tls };
+  return { clusterId: node.identity.clusterId, token: memberToken(() => token.current()), tls };
 }

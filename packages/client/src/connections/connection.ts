@@ -168,9 +168,15 @@ export class Connection {
     const failure = isStale
       ? undefined
       : await this.#renewToken(credentials, used, answer.failure, rest);
-    if (failure !== undefined) return { kind: "failed", failure };
+    if (failure !== undefined) return { kind: "failed", failure: credentials.reported(failure) };
     this.#operations.replace();
-    return await this.#attempt(request, withRemainingTime(options, deadlineMs - clock.nowMs()));
+    const last = await this.#attempt(
+      request,
+      withRemainingTime(options, deadlineMs - clock.nowMs()),
+    );
+    return last.kind === "answered"
+      ? last
+      : { ...last, failure: credentials.reported(last.failure) };
   }
 
   /** Replaces a rejected token. Resolves to the failure if no new token is available. */

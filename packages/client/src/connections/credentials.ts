@@ -36,6 +36,17 @@ export interface TokenSource {
   readonly signal?: AbortSignal | undefined;
 }
 
+const memberTokens = new WeakSet<object>();
+
+/**
+ * Marks a token function that signs with a member's copy of the users. The member may be behind its
+ * leader, so a refusal of its token is temporary.
+ */
+export function memberToken(token: () => string | undefined): () => string | undefined {
+  memberTokens.add(token);
+  return token;
+}
+
 /** Delay before retrying a rejected password, so that retries do not lock the user out. */
 const refusedForMs = 1_000;
 
@@ -100,6 +111,16 @@ export class Credentials {
       this.#renewing = undefined;
     });
     return this.#renewing;
+  }
+
+  /** Returns the failure to report for a call that failed even after `renew`. */
+  reported(failure: TransportFailure): TransportFailure {
+    const { token } = this.#given;
+    const mayBeBehind = typeof token === "function" && memberTokens.has(token);
+    if (!mayBeBehind || !lacksToken(failure)) return failure;
+    const message =
+      "the leader does not accept this node's token yet: the node is still catching up, or its clock is wrong";
+    return { kind: "refused", code: "CLUSTER_UNAVAILABLE", message };
   }
 
   async #authenticate(source: TokenSource): Promise<TransportFailure | undefined> {

@@ -127,7 +127,7 @@ export class AdminCaller {
       answer = failure ?? (await send());
     }
     if (answer instanceof Uint8Array) return call.decode(answer);
-    throw errorOfFailure(answer, call.operation);
+    throw errorOfFailure(credentials?.reported(answer) ?? answer, call.operation);
   }
 
   /** Returns the headers for a streaming call, authenticating first if necessary. */
