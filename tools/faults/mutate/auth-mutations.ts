@@ -83,8 +83,8 @@ export const authMutations: readonly Mutation[] = [
     name: "session-opened-with-an-old-token",
     breaks: "a client uses its new token after it logs in again",
     file: `${client}/src/connections/connection.ts`,
-    find: "this.#operations.replace();\n    return",
-    replace: "return",
+    find: "this.#operations.replace();\n    const last",
+    replace: "const last",
     tests: [`${client}/test/auth.test.ts`],
   },
 ];
