@@ -6,6 +6,7 @@ export { storeAsCheckpoint } from "./driver/checkpoints/store-as-checkpoint.js";
 export { damageReport } from "./driver/condition/damage-monitor.js";
 export type { DamageReporter } from "./driver/driver-setup.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
+export { isPlaceholderAddress } from "./driver/membership/member-addresses.js";
 export type { Alarm } from "./driver/membership/system-command.js";
 export type { FrozenSnapshot } from "./driver/snapshots/frozen-snapshot.js";
 export {
@@ -13,6 +14,7 @@ export {
   type TrackedTransfer,
   type TransferDisk,
 } from "./driver/snapshots/transfer-space.js";
+export { clusterAt } from "./joining/join-caller.js";
 export { streamFreshSnapshot } from "./kv-node/admin-node.js";
 export { accessOf, throwDenial } from "./kv-node/caller.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";

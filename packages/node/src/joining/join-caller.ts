@@ -62,6 +62,14 @@ export async function callNode<Name extends Method>(
   }
 }
 
+/** Returns the id of the cluster at `address`, if a node responds there and knows a leader. */
+export async function clusterAt(address: string, connect: Connect): Promise<string | undefined> {
+  const found: CallNodeOptions["cluster"] = { id: undefined };
+  const options = { connect, timeoutMs: 1_000, signal: undefined, cluster: found };
+  const answer = await callNode(address, "discoverLeader", new Uint8Array(0), options);
+  return answer.kind === "answered" ? found.id : undefined;
+}
+
 function answerOf(address: string, method: DescMethod, bytes: Uint8Array): JoinAnswer<unknown> {
   try {
     return { kind: "answered", body: fromBinary(method.output, bytes) };

@@ -9,9 +9,9 @@ const onlyIfNew =
   "Use found_without only if this cluster has never had data, because it would otherwise " +
   "bootstrap a second, empty cluster. If the cluster was rescued or has moved, delete " +
   "this empty data directory and start with join instead";
-const correctedSince =
-  "If you changed initial_cluster or cluster_token after this node first started, delete " +
-  "its empty data directory, because they take effect only when the directory is created";
+const otherCluster =
+  "To add this node to that cluster, start it with join and another data directory. A corrected " +
+  "initial_cluster or cluster_token also needs another directory";
 
 export const ASKS_AGAIN =
   "this node is stopping, and will ask to replace its lost directory when it is started again";
@@ -48,10 +48,12 @@ export function waitingFor(
   const reasons = members
     .filter(({ id }) => missing.has(id))
     .map(({ id, address }) => `node ${id} (${address}): ${missing.get(id)}`);
+  // That node may have the only copy of the data, so neither a bootstrap nor a rescue would help.
+  if (sawForeignCluster)
+    return `this node is empty and is waiting; ${reasons.join("; ")}. ${otherCluster}`;
   return (
     "this node is empty and is waiting for all initial members to confirm that they are new; " +
     `${reasons.join("; ")}. Start the missing members, or ${advice}. ${onlyIfNew}` +
-    (sawForeignCluster ? `. ${correctedSince}` : "") +
     `. ${RESCUE_ADVICE}`
   );
 }

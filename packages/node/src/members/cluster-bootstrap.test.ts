@@ -157,7 +157,7 @@ describe("ClusterBootstrap", () => {
     const one = members.start(1, { of: "d".repeat(32) }).founding;
     await members.clock.advance(500);
     expect(one.refusal?.message).toMatch(
-      /belongs to cluster d{32}, .*delete its empty data directory/,
+      /belongs to cluster d{32}, .*also needs another directory$/,
     );
   });
 

@@ -42,6 +42,7 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   readonly paged: PagedState | undefined;
   #registry = new InstanceRegistry();
   #hasData = false;
+  readonly #bootstrap: MembershipConfiguration | undefined;
   /** Called after a member's address is recorded or a snapshot is restored. */
   onPlaced: (() => void) | undefined;
   /** Called after an entry that may carry a term marker or ask for a state check is applied. */
@@ -50,6 +51,7 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   /** `bootstrap` is the configuration before the first log entry, if known. */
   constructor(inner: StateMachine<Result>, bootstrap?: MembershipConfiguration) {
     this.inner = inner;
+    this.#bootstrap = bootstrap;
     if (bootstrap !== undefined) this.#registry.configured(bootstrap);
     if (inner.snapshot === undefined || inner.restore === undefined) return;
     // These are methods, so they must be called with `inner` as `this`.
@@ -101,6 +103,12 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   /** Returns the address recorded for a member since it was added, if any. */
   placeOf(id: NodeId): Place | undefined {
     return this.#registry.placeOf(id);
+  }
+
+  /** Returns the first address of an initial member that was never removed. @internal */
+  initialAddressOf(id: NodeId): string | undefined {
+    if (this.formerInstanceOf(id) !== undefined) return undefined;
+    return this.#bootstrap?.members.find((member) => member.id === id)?.address;
   }
 
   /** Returns the instance that a node had when it was last removed, if still remembered. */

@@ -10,6 +10,7 @@ import {
 } from "@d-engine/core";
 import { cluster, common, create, toBinary } from "@d-engine/proto";
 import { parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
+import { isPlaceholderAddress } from "../driver/membership/member-addresses.js";
 import type { LocalNode, LocalNodeStatus } from "../kv-node/local-node.js";
 import { shortInstanceId } from "../members/instance-mask.js";
 import type { PeerProof } from "../members/peer-proof.js";
@@ -68,6 +69,7 @@ export function joinCluster(
     const joiner = joinerOf(request);
     checkSecret(secret, headers, joiner);
     refuseUnlessLeader(node);
+    refuseOwnId(node, joiner);
     const options = { signal, timeoutMs };
     // With authentication enabled, only the cluster secret proves that the caller is the member.
     const isTrusted = secret !== undefined || !node.auth.state.enabled;
@@ -89,13 +91,38 @@ export function joinCluster(
       configVersion: BigInt(status.configurationVersion),
       leaderId: status.nodeId,
       clusterId,
-      bootstrap: bootstrapMembership(bootstrap.members),
+      bootstrap: bootstrapMembership(dialable(bootstrap.members, status, ownAddress(authority))),
       joinedAt: BigInt(joined.logId.index),
     });
     const snapshot = newestSnapshot();
     if (snapshot !== undefined) response.snapshotMetadata = snapshotMetadata(snapshot);
     return { body: toBinary(cluster.JoinResponseSchema, response) };
   };
+}
+
+/** Replaces the placeholder of a node that began without a port, since the joiner would dial it. */
+function dialable(
+  initial: readonly Member[],
+  { configuration, nodeId: self }: LocalNodeStatus,
+  ownAddress: string,
+): readonly Member[] {
+  return initial.map((member) => {
+    if (!isPlaceholderAddress(member.address)) return member;
+    const { address } = configuration.members.find(({ id }) => id === member.id) ?? member;
+    const isUnrecorded = member.id === self && isPlaceholderAddress(address);
+    return { ...member, address: isUnrecorded ? ownAddress : address };
+  });
+}
+
+/** A new machine that was given no id asks for that of the first, which may have the only copy. */
+function refuseOwnId(node: LocalNode, { id, replaces, hasLostDirectory }: Joiner): void {
+  if (id !== node.identity.nodeId || replaces !== "") return;
+  // An automatic replacement waits for its predecessor to stop.
+  const code = hasLostDirectory ? "CLUSTER_UNAVAILABLE" : "INVALID_REQUEST";
+  throw new EngineError(
+    code,
+    `node ${id} is the running leader: give the new node an unused node id`,
+  );
 }
 
 /** If two nodes join concurrently with the same id, the first to be recorded wins. */
@@ -262,9 +289,9 @@ function refuseRemoved(id: NodeId, removedAt: LogIndex | undefined): void {
  */
 function checkSameInstance(known: Member, joiner: Joiner, recorded: string | undefined): void {
   const { id } = known;
-  const advice = `run "d-engine member replace ${id}", then start it again on an empty directory`;
+  const advice = `give a new node an unused node id; if node ${id} has lost its data, run "d-engine member replace ${id}", then start it again`;
   if (known.status === "active") {
-    throw refused(`node ${id} is a voter and cannot rejoin after losing its data: ${advice}`);
+    throw refused(`node ${id} is a voter already: ${advice}`);
   }
   // A returning member may have moved. Like any member, it reports its address once it is running.
   const isReturn = joiner.hasLostDirectory || joiner.replaces !== "";

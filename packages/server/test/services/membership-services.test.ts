@@ -122,12 +122,12 @@ describe("JoinCluster", () => {
     });
   });
 
-  it("rejects an existing voter that joins again, even with its recorded instance id", async () => {
+  it("rejects a joiner with the leader's id, even with its recorded instance id", async () => {
     recorded.set(nodeId(1), mine);
     const address = test.shared.members[0]?.address ?? "";
     expect(await join({ nodeId: 1, address })).toMatchObject({
       status: "INVALID_ARGUMENT",
-      details: expect.stringMatching(/is a voter.*d-engine member replace 1/),
+      details: expect.stringMatching(/is the running leader: .*unused node id$/),
     });
   });
 

@@ -4,6 +4,8 @@ import type { Member, MembershipConfiguration, NodeId } from "@d-engine/core";
 export interface PlaceRecords {
   /** Returns `undefined` for a member that is still at its configured address. */
   placeOf(id: NodeId): { readonly address: string; readonly zone: string } | undefined;
+  /** Returns the address that this directory was given for an initial member. @internal */
+  initialAddressOf?(id: NodeId): string | undefined;
   /** Called synchronously when applying an entry adds or changes a record. */
   onPlaced: (() => void) | undefined;
 }
@@ -14,6 +16,14 @@ export interface AnnouncedPlaces {
   announced(id: NodeId): { readonly address: string; readonly zone: string } | undefined;
   /** Whether the member, which may be this node, was actually reached at the address. */
   isReachedAt(id: NodeId, address: string): boolean;
+}
+
+/**
+ * Whether a single node may have stored this address for lack of a real one: it is the default, or
+ * stands for all interfaces.
+ */
+export function isPlaceholderAddress(address: string): boolean {
+  return /^(?:127\.0\.0\.1:9081$|0\.0\.0\.0:|\[::\]:)/.test(address);
 }
 
 type PlaceOf = (member: Member) => { readonly address: string; readonly zone: string } | undefined;
@@ -51,7 +61,13 @@ export class MemberAddresses {
     return withAddresses(configuration, this.#recorded);
   }
 
-  readonly #recorded: PlaceOf = ({ id }) => this.#records?.placeOf(id);
+  readonly #recorded: PlaceOf = ({ id, address }) => {
+    const place = this.#records?.placeOf(id);
+    if (place !== undefined || !isPlaceholderAddress(address)) return place;
+    // A snapshot of the first node still has its placeholder, but the join response did not.
+    const initial = this.#records?.initialAddressOf?.(id) ?? address;
+    return initial === address ? undefined : { address: initial, zone: "" };
+  };
 
   readonly #present: PlaceOf = (member) => {
     const { id } = member;
