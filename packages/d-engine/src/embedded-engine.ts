@@ -68,6 +68,10 @@ export interface EngineConfig extends Omit<EngineSettingsInput, "address">, Port
 export interface ClaimingConfig extends EngineConfig {
   readonly claim?: DirectoryClaim;
   readonly asEtcd?: AsEtcd;
+  /** Whether `listen` is a default that the user did not choose. */
+  readonly hasDefaultAddress?: boolean;
+  /** Called when this engine does not listen, and a process that would asks it to close. */
+  readonly onHandOver?: () => void;
 }
 
 /**
@@ -101,6 +105,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     ports: OpenPorts,
     { driver }: ResolvedSettings,
     given: object,
+    onHandOver: (() => void) | undefined,
   ) {
     super(driverView(started.node.driver));
     this.#started = started;
@@ -123,8 +128,19 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       hasBackups: started.backups !== undefined,
       readsRenewalFiles: started.directory !== undefined,
     });
+    const handOver = (): boolean => {
+      if (this.#server !== undefined) return true;
+      onHandOver?.();
+      return onHandOver !== undefined;
+    };
     this.#control = new ControlServer(
-      { admin: () => this.admin, auth: () => this.auth, metrics: () => this.metrics(), status },
+      {
+        admin: () => this.admin,
+        auth: () => this.auth,
+        metrics: () => this.metrics(),
+        status,
+        handOver,
+      },
       nodeClock,
     );
     // Close the ports after a failure, so that the node does not appear healthy.
@@ -143,7 +159,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    *   `DATA_CORRUPTION`, with file and offset, if stored data is damaged; `VERSION_MISMATCH` if a
    *   newer version wrote the data; `STORAGE_PERMISSION_DENIED`, `DISK_FULL`, `STORAGE_IO_ERROR`;
    *   `INVALID_ADDRESS` if the port is in use or the address cannot be used; `INVALID_REQUEST`,
-   *   listing every invalid setting
+   *   listing every invalid setting, or if the directory does not fit the cluster settings
    * @example
    * // One of three members, each in its own process:
    * const initialCluster = "1=10.0.0.1:9081,2=10.0.0.2:9081,3=10.0.0.3:9081";
@@ -184,26 +200,10 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
 
   /** Without `dataDir`, the engine is in memory. */
   static async #start(given: Partial<ClaimingConfig>): Promise<EmbeddedEngine> {
-    const {
-      dataDir,
-      logger: givenLogger,
-      onProgress: givenOnProgress,
-      signal,
-      listen: _,
-      advertise: _advertise,
-      adminListen: _adminListen,
-      console: _console,
-      etcd: _etcd,
-      etcdTxnOpsMax: _etcdTxnOpsMax,
-      etcdRequestBytesMax: _etcdRequestBytesMax,
-      claim,
-      asEtcd,
-      ...limits
-    } = withEtcdDefaults(given);
-    const { nodeId, listen, address, advertise, reachedAt } = resolvePort(given);
-    const etcd = etcdLimitsOf(given);
-    const settings = resolveSettings({ ...limits, nodeId, address });
-    const hooks = { logger: givenLogger, onProgress: givenOnProgress };
+    const { dataDir, signal, claim, asEtcd } = given;
+    const { settings, limits, etcd, listen, advertise, reachedAt } = nodeSettingsOf(given);
+    const hooks = { logger: given.logger, onProgress: given.onProgress };
+    const origin = given.hasDefaultAddress ? "default" : "configured";
     const { logger, onProgress } = guardedHooks(hooks);
     const surroundings = {
       logger,
@@ -211,8 +211,9 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       signal,
       reachedAt,
       claim,
+      listening: listen === undefined ? "none" : origin,
       ...asEtcd?.node,
-    };
+    } as const;
     const started = await (dataDir === undefined
       ? startMemoryNode(settings, surroundings)
       : startKvNode(dataDir, settings, surroundings));
@@ -235,7 +236,13 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
               logger,
               snapshotBytesPerSecond,
             );
-      const engine = new EmbeddedEngine(started, { server, adminServer }, settings, limits);
+      const engine = new EmbeddedEngine(
+        started,
+        { server, adminServer },
+        settings,
+        limits,
+        given.onHandOver,
+      );
       if (started.node.isOnlyMember) await elected(engine, started.node.driver, signal);
       if (dataDir === undefined) return engine;
       engine.#localPort = await openLocalPort(dataDir, started, requestTimeoutMs, engine.control);
@@ -433,6 +440,36 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       this.#localPort?.close(false),
     ]);
   }
+}
+
+/** Validates the settings of the node, and separates them from the engine's own. */
+export function nodeSettingsOf(given: Partial<ClaimingConfig>) {
+  const {
+    dataDir: _dataDir,
+    logger: _logger,
+    onProgress: _onProgress,
+    signal: _signal,
+    listen: _listen,
+    advertise: _advertise,
+    adminListen: _adminListen,
+    console: _console,
+    etcd: _etcd,
+    etcdTxnOpsMax: _etcdTxnOpsMax,
+    etcdRequestBytesMax: _etcdRequestBytesMax,
+    claim: _claim,
+    asEtcd: _asEtcd,
+    hasDefaultAddress: _hasDefaultAddress,
+    onHandOver: _onHandOver,
+    ...limits
+  } = withEtcdDefaults(given);
+  const { nodeId, address, ...port } = resolvePort(given);
+  const etcd = etcdLimitsOf(given);
+  return {
+    ...port,
+    etcd,
+    limits: limits as object,
+    settings: resolveSettings({ ...limits, nodeId, address }),
+  };
 }
 
 /** Calls that take longer get the rest of their time while the engine closes. */

@@ -37,7 +37,10 @@ export class StandaloneEngine implements AsyncDisposable {
   static async start(given: StartArgument<EngineConfig>): Promise<StandaloneEngine> {
     const config: EngineConfig = startConfigOf<EngineConfig>(given);
     const alone = config.listen === undefined && config.initialCluster === undefined;
-    const listening = alone ? { ...config, listen: ENGINE_DEFAULTS.address } : config;
+    const hasDefaultAddress = config.advertise === undefined;
+    const listening = alone
+      ? { ...config, listen: ENGINE_DEFAULTS.address, hasDefaultAddress }
+      : config;
     const engine = await EmbeddedEngine.start(listening);
     return new StandaloneEngine(engine, engine.address ?? "", resolve(config.dataDir));
   }

@@ -63,7 +63,6 @@ describe("joining a cluster", () => {
     const again = { dataDir: join(base, "2"), listen: at[1], nodeId: 2, join: at[0], logger };
     const back = await start(again);
     await until(() => back.leaderInfo !== undefined);
-    expect(lines).toContainEqual(expect.stringMatching(/^join is only used to discover members/));
   });
 
   it("forwards admin calls to members that joined after the first forwarded call", async () => {

@@ -23,7 +23,16 @@ import { Attempts } from "./auth/attempts.js";
 import { BackupTap } from "./backups/backup-tap.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
 import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.js";
+import {
+  checkDefaultAddress,
+  checkListening,
+  isUnjoined,
+  type StoredMember,
+} from "./bootstrap/directory-fit.js";
+import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
+import { checkMemberJoin } from "./join/join-target.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
+import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { hasOlderProcesses } from "./local/older-processes.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
@@ -86,6 +95,7 @@ export async function startKvNode(
     throw new EngineError("INVALID_REQUEST", "dataDir must be the path of a directory");
   }
   if (settings.backups !== undefined) checkBackupsApart(settings.backups.backupTo, dataDir);
+  if (hooks.listening === "default") checkDefaultAddress(settings);
   hooks.signal?.throwIfAborted();
   const directory = new OwnedDirectory(dataDir, hooks.claim, hooks.logger);
   const { path, fileSystem } = directory;
@@ -120,7 +130,7 @@ async function openOrRejoin(
   settings: ResolvedSettings,
   hooks: StartSurroundings,
 ): Promise<StartedKvNode> {
-  const started = await openKvNode(directory, settings, hooks);
+  const started = await openAsConfigured(directory, settings, hooks);
   const { node, founding, search, security } = started;
   const { members } = node.driver.configuration;
   // Also contact any new addresses from the settings. The known addresses are checked below.
@@ -134,6 +144,49 @@ async function openOrRejoin(
   const files = { directory: directory.path, fileSystem: directory.fileSystem, usesPages: true };
   await returnWithNewDirectory(files, node.identity, objection, rejoinSetup);
   return await openKvNode(directory, settings, hooks);
+}
+
+/** Opens the node, unless the directory cannot be what the settings say (rule: settings-fit). */
+async function openAsConfigured(
+  directory: OwnedDirectory,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<StartedKvNode> {
+  const started = await openKvNode(directory, settings, hooks);
+  if (hooks.claim?.onYield !== undefined) return started;
+  const { node, security, logger } = started;
+  const stored = { ...storedMemberOf(node), path: directory.path };
+  let isUsed: boolean;
+  try {
+    checkListening(stored, settings, hooks.listening ?? "configured");
+    if (!isUnjoined(stored, settings)) {
+      if (settings.join !== undefined) await checkMemberJoin(stored, settings, security);
+      for (const line of settingsThatDisagree(settings, node.identity)) logger.warn(line);
+      return started;
+    }
+    isUsed = hooks.claim?.needsStore === true || holdsData(node.store);
+  } catch (error) {
+    await node.driver.close();
+    throw error;
+  }
+  await node.driver.close();
+  if (await replaceUnusedStore(directory, { ...stored, isUsed }, settings, hooks)) {
+    return await openAsConfigured(directory, settings, hooks);
+  }
+  logger.warn(`${directory.path} stays a cluster of one node until other nodes join it`);
+  return await openKvNode(
+    directory,
+    { ...settings, join: undefined, initialCluster: undefined },
+    hooks,
+  );
+}
+
+function storedMemberOf({ identity, driver }: KvNode): Omit<StoredMember, "path"> {
+  return {
+    identity,
+    members: driver.recordedMembers,
+    hasChanged: driver.configuration.logId.index > 0,
+  };
 }
 
 async function openKvNode(
@@ -251,8 +304,10 @@ async function assembleKvNode(
   });
   const attempts = new Attempts(nowMs);
   const running = { node, lease, attempts, peers, security, instances, founding, search };
+  // A store that may be replaced or refused must not appear among the cluster's backups.
   const backups =
     logTap &&
+    !isUnjoined(storedMemberOf(node), settings) &&
     startBackups(
       { ...running, logger },
       backupSettings,

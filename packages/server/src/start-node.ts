@@ -25,8 +25,8 @@ import {
 import type { DamageReporter, LogTap } from "@d-engine/node/internal";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
 import type { DirectoryClaim } from "@d-engine/storage/internal";
+import type { Listening } from "./bootstrap/directory-fit.js";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
-import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
 import { rejoinInitialMember } from "./join/rejoin-initial-member.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
@@ -63,6 +63,8 @@ export interface StartSurroundings extends StartHooks {
    * @defaultValue none; the node is not listening, or its address is unknown
    */
   readonly reachedAt?: string | undefined;
+  /** @defaultValue "configured" @internal */
+  readonly listening?: Listening | undefined;
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
   /** @deprecated Ignored, because no other thread holds a copy of the data. @internal */
@@ -237,10 +239,7 @@ async function openStorage<Result>(
     ...(setup.onProgress === undefined ? {} : { onProgress: setup.onProgress }),
   };
   const found = await setup.storage.open(openOptions);
-  if (!isNew) {
-    await removeScratch(setup, logger);
-    for (const line of settingsThatDisagree(settings, found.identity)) logger.warn(line);
-  }
+  if (!isNew) await removeScratch(setup, logger);
   if (setup.claim?.onYield !== undefined) return found;
   const rejoined = await rejoinIfEmpty(setup, found, security, logger);
   const storage = rejoined === undefined ? found : await setup.storage.open(openOptions);
@@ -292,8 +291,12 @@ async function rejoinIfEmpty<Result>(
   return rejoined;
 }
 
-async function askToJoin<Result>(
-  { settings, joinInstanceId, signal }: StartNodeSetup<Result>,
+export async function askToJoin(
+  {
+    settings,
+    joinInstanceId,
+    signal,
+  }: Pick<StartNodeSetup<unknown>, "settings" | "joinInstanceId" | "signal">,
   { endpoints, joinAs, timeoutMs }: JoinSettings,
   security: NodeSecurity,
   logger: Logger,

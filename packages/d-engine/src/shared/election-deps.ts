@@ -3,6 +3,7 @@ import { nodeClock } from "@d-engine/server";
 import { type GuestDirectory, openGuestDirectory } from "@d-engine/server/internal";
 import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
 import { ThreadedEngine } from "../thread/threaded-engine.js";
+import { engineSettingsOf } from "./engine-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
 /** The dependencies of `HostElection`, which the handover tests replace with a model. */
@@ -19,14 +20,8 @@ export interface ElectionDeps {
 export const nodeElectionDeps: ElectionDeps = {
   clock: nodeClock,
   startEngine: (given, signal) => {
-    const {
-      mayHost: _,
-      inThread,
-      exactlyOnce: _once,
-      onProgress,
-      localReads = true,
-      ...config
-    } = given;
+    const { inThread, localReads = true } = given;
+    const { onProgress, ...config } = engineSettingsOf(given);
     return inThread
       ? ThreadedEngine.start({ ...config, localReads, signal })
       : EmbeddedEngine.start({ ...config, onProgress, signal });

@@ -19,6 +19,8 @@ import {
   type GuestDirectory,
   type HolderExit,
   HostConnection,
+  isNotListeningError,
+  notListeningError,
   storageError,
 } from "@d-engine/server/internal";
 import type { EmbeddedEngine } from "../embedded-engine.js";
@@ -37,6 +39,7 @@ import {
 } from "./reach-host.js";
 import type { SharedConfig } from "./shared-engine.js";
 import { SilentHost } from "./silent-host.js";
+import { awaitsListener } from "./successor.js";
 import type { Takeover } from "./takeover.js";
 
 export interface HostElectionConfig extends SharedConfig {
@@ -55,6 +58,8 @@ const hiddenHostRetryMs = 100;
 const takeoverStaggerMs = 25;
 /** Delays a CLI command's takeover so that regular engines get to take over first. */
 const temporaryDelayMs = 300;
+/** How long a process that does not listen leaves the directory to one that does. */
+const listenerFirstMs = 2_000;
 /** The last host releases its ports only after the directory, so a successor tries this often. */
 const bindAttemptsMax = 10;
 /** A process gives up once the same page file has stopped its engine this often. */
@@ -84,6 +89,8 @@ export class HostElection implements SharedSurroundings {
   /** Both are set once the host's status is known, before the first client is made. */
   standby: DirectoryStandby | undefined;
   takeover: Takeover | undefined;
+  /** Why this process last failed to take over, even if another one has done so since. */
+  hostingError: unknown;
   readonly #config: HostElectionConfig;
   readonly #deps: ElectionDeps;
   readonly #joined: JoinedDirectory;
@@ -105,6 +112,8 @@ export class HostElection implements SharedSurroundings {
   #lastHost: NamedProcess | undefined;
   /** Why this process's last attempt to host or to join failed, unless a host has served since. */
   #lastError: unknown;
+  /** Set while the node is a cluster member that this process could not put on the network. */
+  #unfit: EngineError | undefined;
   #failedBinds = 0;
   /** How often each page file has stopped this process's engine. */
   readonly #failedReads = new Map<string, number>();
@@ -179,6 +188,28 @@ export class HostElection implements SharedSurroundings {
     return this.#config.dataDir;
   }
 
+  get config(): SharedConfig {
+    return this.#config;
+  }
+
+  /** Whether this process serves other machines when it is the host. */
+  get listens(): boolean {
+    const { listen, initialCluster, join } = this.#config;
+    return (listen ?? initialCluster ?? join) !== undefined;
+  }
+
+  /** Keeps a process that does not listen from taking over while the node has other voters. */
+  noteVoters(nodeId: number, voters: readonly number[]): void {
+    const isUnfit = !this.listens && voters.some((id) => id !== nodeId);
+    if (isUnfit === (this.#unfit !== undefined)) return;
+    this.#setUnfit(isUnfit ? notListeningError(this.dataDir, nodeId) : undefined);
+  }
+
+  #setUnfit(reason: EngineError | undefined): void {
+    this.#unfit = reason;
+    this.#joined.introduce(this.#mayHost);
+  }
+
   /** Returns the latest time at which a host was starting or busy. */
   readonly pausedUntilMs = (): number => this.standby?.pausedUntilMs ?? Number.NEGATIVE_INFINITY;
 
@@ -186,7 +217,7 @@ export class HostElection implements SharedSurroundings {
     const successor = this.takeover?.successor;
     if (successor !== undefined) return { kind: "takingOver", successor };
     if (this.host.isPresent) return { kind: "present", host: this.#lastHost };
-    return { kind: "absent", last: this.#lastHost, failure: this.#lastError };
+    return { kind: "absent", last: this.#lastHost, failure: this.#unfit ?? this.#lastError };
   }
 
   /** Names the host instead of its socket, which the caller knows as `endpoint`. */
@@ -287,6 +318,7 @@ export class HostElection implements SharedSurroundings {
   async #retryAfter(error: unknown): Promise<void> {
     this.logger.error("this process cannot host the engine right now; retrying", { error });
     this.#lastError = error;
+    this.hostingError = error;
     this.#joined.introduce(false);
     await this.#pause(retryMs);
   }
@@ -294,10 +326,13 @@ export class HostElection implements SharedSurroundings {
   async #hostOrVisit(): Promise<void> {
     const found = await this.#joined.find();
     if (!this.#mayHost) return await this.#visitOnly(found);
+    if (found !== undefined && !this.listens) await this.#letListenerGoFirst(found);
     let failure: Error | undefined;
     try {
       failure = await this.#serve();
     } catch (error) {
+      // The cluster has grown since this process last asked a host.
+      if (this.#hasServed && isNotListeningError(error)) return this.#setUnfit(error);
       if (!isEngineError(error, "DATA_DIR_LOCKED")) throw error;
       const directory = await this.#joined.require();
       if (!this.#hasServed && (await isHostRemote(directory))) throw error;
@@ -306,6 +341,16 @@ export class HostElection implements SharedSurroundings {
     if (this.#wouldRecur(failure)) this.#stop(failure);
     if (this.isClosed) return;
     await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
+  }
+
+  async #letListenerGoFirst(directory: GuestDirectory): Promise<void> {
+    const { clock } = this.#deps;
+    const untilMs = clock.nowMs() + listenerFirstMs;
+    // If the lock directory cannot be read, the attempt to host creates it or reports why.
+    const isAwaited = () => awaitsListener(directory).catch(() => false);
+    while (!this.isClosed && clock.nowMs() < untilMs && (await isAwaited())) {
+      await this.#pause(takeoverStaggerMs);
+    }
   }
 
   /** Hosts until the engine stops, and resolves to its failure, if any. */
@@ -324,7 +369,7 @@ export class HostElection implements SharedSurroundings {
     // calls are waiting for.
     this.#connection?.client.expectRetry();
     try {
-      const given = { ...config, dataDir: this.#joined.path, claim };
+      const given = { ...config, dataDir: this.#joined.path, claim, onHandOver: stop };
       return await this.#host(await this.#deps.startEngine(given, hosting.signal), hosting.signal);
     } catch (error) {
       if (hosting.signal.aborted) return undefined;
@@ -340,7 +385,7 @@ export class HostElection implements SharedSurroundings {
   ): Promise<Error | undefined> {
     try {
       const directory = await this.#joined.require();
-      await this.#joined.showPresence(directory, true);
+      await this.#joined.showPresence(directory, true, this.listens);
       const { lockDirectory, system } = directory;
       const holder = await lockHolder(lockDirectory, system);
       const machine = holder?.machine ?? "";
@@ -361,7 +406,7 @@ export class HostElection implements SharedSurroundings {
     }
   }
 
-  /** Connects as a guest and never hosts, for a process with `mayHost: false`. */
+  /** Connects as a guest and never hosts, for a process that must not. */
   async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
     // A holder record does not prove that the host is alive; a killed host leaves it behind.
     const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
@@ -391,7 +436,11 @@ export class HostElection implements SharedSurroundings {
 
   async #follow(directory: GuestDirectory): Promise<HolderExit> {
     const { dataDir } = this.#config;
-    await this.#joined.showPresence(directory, this.#mayHost && this.#lastError === undefined);
+    await this.#joined.showPresence(
+      directory,
+      this.#mayHost && this.#lastError === undefined,
+      this.listens,
+    );
     const visit = new AbortController();
     const end = (): void => visit.abort(this.#closing.signal.reason);
     this.#closing.signal.addEventListener("abort", end);
@@ -445,7 +494,7 @@ export class HostElection implements SharedSurroundings {
   }
 
   get #mayHost(): boolean {
-    return this.#config.mayHost !== false;
+    return this.#config.mayHost !== false && this.#unfit === undefined;
   }
 
   #startServing(directory: GuestDirectory, host: NamedProcess | undefined): void {

@@ -18,11 +18,17 @@ async function handleOf(reported: object) {
   onTestFinished(() => host.end());
   const membership = { members: [1, 2], learners: [3], committedIndex: 1 };
   const engine = {
-    control: async () => ({ leader, membership, ...reported }),
+    control: async () => ({ identity: { nodeId: 3 }, leader, membership, ...reported }),
     leaderInfo: leader,
     leaderChanges: { subscribe: () => () => undefined },
   };
-  const election = { host, engine, hostState: { kind: "present" }, pausedUntilMs: () => 0 };
+  const election = {
+    host,
+    engine,
+    hostState: { kind: "present" },
+    pausedUntilMs: () => 0,
+    noteVoters: () => undefined,
+  };
   return Handle.over(await HostStatus.open(election as unknown as HostElection, 1_000));
 }
 

@@ -12,6 +12,7 @@ import {
 } from "@d-engine/server/internal";
 import type { DistantNode } from "../engine-proxy.js";
 import type { Readiness } from "../node-view.js";
+import { applyClusterSettings } from "./cluster-settings.js";
 import type { HostElection } from "./host-election.js";
 import { describeSilence } from "./host-errors.js";
 
@@ -59,6 +60,12 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
       }),
     );
     if (status.#status === undefined) throw (await election.closed) ?? election.closedError;
+    try {
+      if (election.listens) await status.#keepAlive.during(applyClusterSettings(election, status));
+    } catch (error) {
+      await election.close();
+      throw error;
+    }
     return status;
   }
 
@@ -239,6 +246,7 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
   #update(status: EngineStatus): void {
     this.#status = status;
     this.#isCurrent = true;
+    this.#election.noteVoters(status.identity.nodeId, status.membership.members);
     this.#notify();
   }
 

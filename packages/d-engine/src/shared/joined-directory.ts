@@ -45,8 +45,12 @@ export class JoinedDirectory {
     throw new EngineError("DATA_DIR_LOST", message);
   }
 
-  async showPresence(directory: GuestDirectory, isCandidate: boolean): Promise<void> {
-    this.#presence ??= await Presence.show(directory.lockDirectory, directory.system);
+  async showPresence(
+    directory: GuestDirectory,
+    isCandidate: boolean,
+    listens: boolean,
+  ): Promise<void> {
+    this.#presence ??= await Presence.show(directory.lockDirectory, directory.system, listens);
     this.introduce(isCandidate);
   }
 

@@ -12,6 +12,18 @@ export interface Successor {
   readonly readsRenewalFiles: boolean;
 }
 
+/** Whether the directory is free, and a process that listens has promised to take it over. */
+export async function awaitsListener({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
+  if ((await livingHolder(lockDirectory, system)) !== undefined) return false;
+  const found = await listSharers(
+    lockDirectory,
+    system,
+    1,
+    (one) => one.isCandidate && one.listens === true,
+  );
+  return found.length > 0;
+}
+
 /** Returns the process that has locked the directory, or else one that has promised to try. */
 export async function findSuccessor({
   lockDirectory,

@@ -18,10 +18,10 @@ export class EngineThread {
 
   /** @throws EngineError `INVALID_REQUEST` if the settings cannot be cloned */
   constructor(
-    start: Omit<WorkerStart, "unreadLines" | "asksForCredentials">,
+    start: Omit<WorkerStart, "unreadLines" | "asksForCredentials" | "handsOver">,
     logger: Logger | undefined,
   ) {
-    const { backupCredentials: given, ...config } = start.config;
+    const { backupCredentials: given, onHandOver, ...config } = start.config;
     const provider = typeof given === "function" ? given : undefined;
     // Cloning would drop getters and hidden fields, and fail on methods.
     const fixed =
@@ -31,6 +31,7 @@ export class EngineThread {
       ...start,
       config: { ...config, backupCredentials: fixed },
       asksForCredentials: provider !== undefined,
+      handsOver: onHandOver !== undefined,
       unreadLines: logger === undefined ? undefined : unread,
     };
     this.#worker = startWorker(workerData);
@@ -51,6 +52,8 @@ export class EngineThread {
           process.emitWarning(message.message, message.type, message.code);
         } else if (message.kind === "credentials") {
           void credentialsReply(provider!).then((reply) => this.#worker.postMessage(reply));
+        } else if (message.kind === "handOver") {
+          onHandOver?.();
         } else if (message.kind === "ended") {
           end = { error: message.error && receivedError(message.error) };
         } else {

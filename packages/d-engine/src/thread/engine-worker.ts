@@ -13,7 +13,8 @@ import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
 invariant(parentPort !== null, "this module must run as a worker thread");
 const parent = parentPort;
-const { config, asksForCredentials, localReads, port, unreadLines } = workerData as WorkerStart;
+const { config, asksForCredentials, handsOver, localReads, port, unreadLines } =
+  workerData as WorkerStart;
 const post = (message: WorkerMessage): void => parent.postMessage(message);
 
 // The application's listeners are in the parent thread, which also prints the warning.
@@ -35,6 +36,7 @@ async function runEngine(): Promise<Error | undefined> {
     const own: ClaimingConfig = {
       ...config,
       ...(asksForCredentials && { backupCredentials: parentProvider(parent) }),
+      ...(handsOver && { onHandOver: () => post({ kind: "handOver" }) }),
       logger,
     };
     const engine = await EmbeddedEngine.start(own);

@@ -2,13 +2,15 @@ import type { MessagePort } from "node:worker_threads";
 import type { BackupCredentials } from "@d-engine/backup/internal";
 import type { EngineErrorCode, NodeIdentity } from "@d-engine/core";
 import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
-import type { EngineConfig } from "../embedded-engine.js";
+import type { ClaimingConfig } from "../embedded-engine.js";
 
 /** The `workerData` of an engine's thread. */
 export interface WorkerStart {
-  readonly config: Omit<EngineConfig, "logger" | "onProgress" | "signal">;
+  readonly config: Omit<ClaimingConfig, "logger" | "onProgress" | "signal">;
   /** Whether `backupCredentials` is a function, which stays in the parent thread. */
   readonly asksForCredentials: boolean;
+  /** Whether the parent thread has an `onHandOver`. */
+  readonly handsOver: boolean;
   readonly localReads: boolean;
   /** The channel to the parent thread's clients. */
   readonly port: MessagePort;
@@ -35,6 +37,7 @@ export interface SentLine {
 
 /** Lifecycle and log messages from the worker. Client responses use a separate channel. */
 export type WorkerMessage =
+  | { readonly kind: "handOver" }
   | { readonly kind: "started"; readonly started: StartedWorker }
   | { readonly kind: "line"; readonly line: SentLine }
   | {

@@ -25,13 +25,6 @@ export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity)
       );
     }
   }
-  // If both are set, `join` was derived from a pattern that excludes this id, so do not warn.
-  if (given.join !== undefined && given.initialCluster === undefined) {
-    lines.push(
-      "join is only used to discover members: this data directory already belongs to node " +
-        `${stored.nodeId}, and its log defines the membership`,
-    );
-  }
   const named = given.initialCluster !== undefined || given.join !== undefined;
   if (named && given.nodeId !== stored.nodeId) {
     lines.push(

@@ -9,6 +9,8 @@ export interface Controlled {
   readonly auth: () => AuthAdmin;
   readonly metrics: () => unknown;
   readonly status: () => EngineStatus;
+  /** Leaves the directory to a process that listens. Returns false if the node stays without a port. */
+  readonly handOver?: () => boolean;
 }
 
 const downloadsMax = 8;
@@ -37,6 +39,8 @@ export class ControlServer {
         return this.#engine.metrics();
       case "status":
         return this.#engine.status();
+      case "handOver":
+        return this.#engine.handOver?.() ?? false;
       case "openDownload":
         return this.#openDownload(args[0] as SnapshotOptions | undefined);
       case "readDownload":

@@ -1,5 +1,6 @@
 import type { NodeIdentity } from "@d-engine/core";
 import {
+  type DirectoryRepair,
   type FileSystem,
   nodeFileSystem,
   openDirectoryRepair,
@@ -21,27 +22,38 @@ export interface DirectoryFiles {
  * a subdirectory, whose path is returned.
  */
 export async function replaceDirectory(
+  files: DirectoryFiles,
+  identity: NodeIdentity,
+  settings: Pick<ResolvedSettings, "storage">,
+): Promise<string> {
+  const { directory, fileSystem } = files;
+  const repair = await openDirectoryRepair(directory, fileSystem && { fileSystem });
+  try {
+    return await replaceLocked(repair, files, identity, settings);
+  } finally {
+    await repair.close();
+  }
+}
+
+/** Like `replaceDirectory`, for a caller that has locked the directory with `repair`. */
+export async function replaceLocked(
+  repair: DirectoryRepair,
   { directory, fileSystem, usesPages }: DirectoryFiles,
   identity: NodeIdentity,
   settings: Pick<ResolvedSettings, "storage">,
 ): Promise<string> {
   const bound = fileSystem && { fileSystem };
-  const repair = await openDirectoryRepair(directory, bound);
-  try {
-    const keptIn = await repair.replace(async (prepared) => {
-      const createIdentity = (): NodeIdentity => identity;
-      const storage = await openFileStorage(prepared, {
-        ...settings.storage,
-        ...bound,
-        createIdentity,
-        usesPages,
-      });
-      await storage.close();
+  const keptIn = await repair.replace(async (prepared) => {
+    const createIdentity = (): NodeIdentity => identity;
+    const storage = await openFileStorage(prepared, {
+      ...settings.storage,
+      ...bound,
+      createIdentity,
+      usesPages,
     });
-    return `${directory}/${keptIn}`;
-  } finally {
-    await repair.close();
-  }
+    await storage.close();
+  });
+  return `${directory}/${keptIn}`;
 }
 
 /** Like `replaceDirectory`, but deletes the old contents. For a directory with an empty log. */

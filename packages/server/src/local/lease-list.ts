@@ -41,6 +41,8 @@ export interface ListHeader {
   readonly label?: string;
   /** Whether the process takes over when the host exits. Versions before 0.4.0 do not say. */
   readonly isCandidate?: boolean;
+  /** Set if the process would serve other machines as the host. */
+  readonly listens?: true;
 }
 
 export interface LeaseList extends Partial<ListHeader> {

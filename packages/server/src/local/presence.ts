@@ -48,9 +48,13 @@ export class Presence {
     this.#cancelExit = system.pinned && atExit(() => this.#exit());
   }
 
-  static async show(lockDirectory: string, system: LocalSystem = localSystem): Promise<Presence> {
+  static async show(
+    lockDirectory: string,
+    system: LocalSystem = localSystem,
+    listens = false,
+  ): Promise<Presence> {
     const id = drawGuestId(system);
-    const header = await ownHeader(system);
+    const header = { ...(await ownHeader(system)), ...(listens && { listens }) };
     const server = system.net.createServer((socket) => socket.unref().destroy());
     const socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, { system });
     return new Presence(join(lockDirectory, id), system, header, socket);

@@ -9,6 +9,8 @@ export interface Sharer {
   readonly label: string | undefined;
   /** Whether the process has said that it takes over when the host exits. */
   readonly isCandidate: boolean;
+  /** Set if the process would serve other machines as the host. */
+  readonly listens?: true;
 }
 
 /**
@@ -26,8 +28,8 @@ export async function listSharers(
     if (sharers.length === limit) break;
     if (!name.endsWith(guestEnding)) continue;
     const guest = join(lockDirectory, name.slice(0, -guestEnding.length));
-    const { label, isCandidate } = await readLeaseList(guest + leasesEnding, system);
-    const sharer = { label, isCandidate: isCandidate === true };
+    const { label, isCandidate, listens } = await readLeaseList(guest + leasesEnding, system);
+    const sharer = { label, isCandidate: isCandidate === true, ...(listens && { listens }) };
     if (!isWanted(sharer)) continue;
     const state = await probeSocket(guest + guestEnding, system);
     if (state === "alive" || state === "unknown") sharers.push(sharer);

@@ -1,0 +1,42 @@
+import { nodeClock } from "@d-engine/server";
+import { expect, it, vi } from "vitest";
+import { applyClusterSettings } from "./cluster-settings.js";
+import type { HostElection } from "./host-election.js";
+import type { HostStatus } from "./host-status.js";
+
+/** Starts a guest whose hosts all agree to hand over. */
+function guest(clock = nodeClock) {
+  const logger = { warn: vi.fn() };
+  const status = { current: {}, control: vi.fn(async () => true), subscribe: vi.fn() };
+  const election = { config: { logger }, logger, host: {}, engine: {} };
+  const started = applyClusterSettings(
+    election as unknown as HostElection,
+    status as unknown as HostStatus,
+    clock,
+  );
+  const nextHost = (address?: string): void => {
+    status.current = { address };
+    status.subscribe.mock.lastCall![0]();
+  };
+  return { started, nextHost, requests: status.control, warn: logger.warn };
+}
+
+it("asks for three handovers, and for more only after a host has listened", async () => {
+  const { started, nextHost, requests, warn } = guest();
+  for (let count = 0; count < 5; count++) nextHost();
+  await started;
+  expect(requests).toHaveBeenCalledTimes(3);
+  expect(warn).toHaveBeenCalledOnce();
+  nextHost("a:1");
+  nextHost();
+  expect(requests).toHaveBeenCalledTimes(4);
+});
+
+it("starts with a warning if the handover does not end in time", async () => {
+  const { started, warn } = guest({
+    ...nodeClock,
+    setTimer: (_, run) => nodeClock.setTimer(0, run),
+  });
+  await started;
+  expect(warn).toHaveBeenCalledOnce();
+});
