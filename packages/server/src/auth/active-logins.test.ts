@@ -14,7 +14,7 @@ describe("a login that lasts while it is used", () => {
 
   /** Starts a node now. Each call of the result identifies a caller anew. */
   function startNode() {
-    const logins = new ActiveLogins(() => state.auth, nowMs);
+    const logins = new ActiveLogins(() => state.auth);
     const ports = { clusterId: "c", nowMs: () => nowMs, logins };
     return (given = token) => new TokenCaller(given, ports);
   }
@@ -34,17 +34,17 @@ describe("a login that lasts while it is used", () => {
     expect(() => caller().identityIn(state.auth)).toThrow(unauthenticated);
   });
 
-  it("is accepted after a restart, unless it is older than 30 days", () => {
-    nowMs = 5 * idleMs;
+  it("is accepted by a restarted or new node only until its signed expiry", () => {
+    nowMs = idleMs - 1;
     expect(startNode()().identityIn(state.auth)).toEqual(alice);
-    nowMs = 31 * 24 * 3_600_000;
+    nowMs = idleMs;
     expect(() => startNode()().identityIn(state.auth)).toThrow(unauthenticated);
   });
 
   it("can be forwarded to a leader that has not seen it in use", () => {
     const leader = startNode();
-    nowMs = 5 * idleMs;
     const follower = startNode();
+    for (; nowMs < 5 * idleMs; nowMs += idleMs / 2) follower().identityIn(state.auth);
     expect(() => leader().identityIn(state.auth)).toThrow(unauthenticated);
     expect(leader(follower().tokenForMembers()).identityIn(state.auth)).toEqual(alice);
     nowMs += idleMs;
@@ -58,16 +58,17 @@ describe("a login that lasts while it is used", () => {
     nowMs = 5 * idleMs;
     expect(() => caller().forStream().identityIn(state.auth)).toThrow(unauthenticated);
     expect(stream.identityIn(state.auth)).toEqual(alice);
+    expect(() => caller().identityIn(state.auth)).toThrow(unauthenticated);
     const changed = state.change("setPassword", { user: "alice" });
     expect(() => stream.identityIn(changed)).toThrow(unauthenticated);
   });
 
   it("stays tracked among many logins that were used less recently", () => {
-    const logins = new ActiveLogins(() => state.auth, 0);
-    logins.of("busy", 0, idleMs).untilMs = 5 * idleMs;
-    const quiet = logins.of("quiet", 0, 0);
-    for (let at = 0; at < 20_000; at++) logins.of(`${at}`, 0, idleMs);
-    expect(logins.of("busy", 0, idleMs).untilMs).toBe(5 * idleMs);
-    expect(logins.of("quiet", 0, 0)).not.toBe(quiet);
+    const logins = new ActiveLogins(() => state.auth);
+    logins.of("busy", idleMs).untilMs = 5 * idleMs;
+    const quiet = logins.of("quiet", 0);
+    for (let at = 0; at < 20_000; at++) logins.of(`${at}`, idleMs);
+    expect(logins.of("busy", idleMs).untilMs).toBe(5 * idleMs);
+    expect(logins.of("quiet", 0)).not.toBe(quiet);
   });
 });

@@ -8,33 +8,26 @@ export interface LoginActivity {
 /** Maximum number of logins to track. A login that is forgotten ends at its signed expiry. */
 const loginsMax = 16_384;
 
-/** How long after its signed expiry a login may still have been in use before a restart. */
-const restartAgeMaxMs = 30 * 24 * 3_600_000;
-
 /**
  * Tracks the use of the logins that last while they are used, as etcd's do. Like etcd, each node
- * counts only the calls that it receives. A node cannot know what was in use before it started, so
- * it counts its start as a use of every login up to a maximum age.
+ * counts only the calls that it receives. It cannot know what was in use before it started, so a
+ * login that it has not seen ends at its signed expiry.
  */
 export class ActiveLogins {
   /** Returns the node's current users and roles. */
   readonly auth: () => AuthState;
-  readonly #startedMs: number;
   #byToken = new Map<string, LoginActivity>();
 
-  /** @param startedMs the wall-clock time at which this node started */
-  constructor(auth: () => AuthState, startedMs: number) {
+  constructor(auth: () => AuthState) {
     this.auth = auth;
-    this.#startedMs = startedMs;
   }
 
   /** Returns the activity of a token, which must have been verified. */
-  of(token: string, signedUntilMs: number, idleMs: number): LoginActivity {
+  of(token: string, signedUntilMs: number): LoginActivity {
     const known = this.#byToken.get(token);
     if (known !== undefined) return known;
     if (this.#byToken.size >= loginsMax) this.#forgetLessRecentHalf();
-    const isRecent = this.#startedMs - signedUntilMs <= restartAgeMaxMs;
-    const activity = { untilMs: Math.max(signedUntilMs, isRecent ? this.#startedMs + idleMs : 0) };
+    const activity = { untilMs: signedUntilMs };
     this.#byToken.set(token, activity);
     return activity;
   }

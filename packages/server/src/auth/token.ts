@@ -97,7 +97,9 @@ export class TokenCaller implements Caller {
   #use(auth: AuthState, ignoresExpiry: boolean): Identity {
     const { found, activity } = this.#verified(auth);
     const nowMs = this.#ports.nowMs();
-    if (!ignoresExpiry && nowMs >= (activity ?? found).untilMs) {
+    if (nowMs >= (activity ?? found).untilMs) {
+      // An open stream outlives its login, but must not bring it back for other calls.
+      if (ignoresExpiry) return found.identity;
       throw unauthenticated("token has expired; sign in again");
     }
     if (activity !== undefined) activity.untilMs = Math.max(activity.untilMs, nowMs + found.idleMs);
@@ -109,7 +111,7 @@ export class TokenCaller implements Caller {
     const { clusterId, logins } = this.#ports;
     const found = verifyToken(this.#token, auth, clusterId);
     const { untilMs, idleMs } = found;
-    const activity = idleMs > 0 ? logins?.of(this.#token, untilMs, idleMs) : undefined;
+    const activity = idleMs > 0 ? logins?.of(this.#token, untilMs) : undefined;
     this.#known = { auth, found, activity };
     return this.#known;
   }

@@ -180,7 +180,7 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;
-  const logins = new ActiveLogins(() => options.node.auth.state, realTime.wallMs());
+  const logins = new ActiveLogins(() => options.node.auth.state);
   const tokens = { clusterId, nowMs: () => realTime.wallMs(), logins };
   const callers = options.callers ?? new Callers(tokens);
   const attempts = options.attempts ?? new Attempts(nowMs);
