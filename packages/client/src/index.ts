@@ -25,6 +25,7 @@ export type {
   Verification,
   VerifiedMember,
 } from "./api/admin/cluster-admin.js";
+export type { PermissionTarget } from "./api/admin/permission-target.js";
 export type {
   Compacted,
   CompactOptions,

@@ -15,6 +15,7 @@ export {
   NO_CLUSTER_SECRET_WARNING,
   noClusterSecretWarning,
 } from "./api/admin/cluster-secret-warning.js";
+export { keysOfTarget, NAMED_FOLDERS } from "./api/admin/permission-target.js";
 export {
   COMPACT_TIMEOUT_MS,
   compactRevisionOf,

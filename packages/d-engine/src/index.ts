@@ -31,6 +31,7 @@ export type {
   MembershipSnapshot,
   NewMember,
   PagesOptions,
+  PermissionTarget,
   PutOptions,
   PutResult,
   RangeOptions,

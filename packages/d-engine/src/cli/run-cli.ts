@@ -21,6 +21,7 @@ import { addRepairCommand } from "./commands/repair.js";
 import { addRescueCommand } from "./commands/rescue.js";
 import { addRoleCommand } from "./commands/role.js";
 import { addScanCommand } from "./commands/scan.js";
+import { addSecureCommand } from "./commands/secure.js";
 import { addSnapshotCommand } from "./commands/snapshot.js";
 import { addSpaceCommand } from "./commands/space.js";
 import { addStartCommand } from "./commands/start.js";
@@ -141,6 +142,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
   addRepairCommand(program, io, finish);
   addRescueCommand(program, io, finish);
   addEtcdCommand(program, io, finish);
+  addSecureCommand(program, io, finish);
   addAuthCommand(program, io, finish);
   addUserCommand(program, io, finish);
   addRoleCommand(program, io, finish);

@@ -1,9 +1,11 @@
 import { type AuthChangeKind, type AuthRight, authChangeKinds, authRights } from "@d-engine/codec";
+import { isEngineError } from "@d-engine/core";
 import type { auth, MessageInitShape } from "@d-engine/proto";
 import { isOneOf, isOptions, isSecret, isText } from "../arguments/checks.js";
 import { declareCall } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
 import { isKeys, type KeySelection, spanOf } from "../key-selection.js";
+import { keysOfTarget, type PermissionTarget } from "./permission-target.js";
 
 const options = isOptions<CallOptions>(CALL_CHECKS);
 const newUser = isOptions<CallOptions & { readonly password?: string }>({
@@ -109,15 +111,23 @@ export interface AuthAdmin extends AsyncDisposable {
   addRole(name: string, options?: CallOptions): Promise<void>;
   /** Deletes a role and revokes it from all users. */
   deleteRole(name: string, options?: CallOptions): Promise<void>;
-  /** Grants a permission to a role, replacing any permission for exactly the same keys. */
+  /**
+   * Grants a permission to a role, replacing any permission for exactly the same keys. Producers and
+   * workers of a queue need `readwrite`. If a call fails, it is safe to repeat.
+   *
+   * @example
+   * await using auth = connectAuth(["127.0.0.1:9081"]);
+   * await auth.grantPermission("mailer", "readwrite", { queue: "mails" });
+   * await auth.grantPermission("mailer", "read", { prefix: "templates/" });
+   */
   grantPermission(
     role: string,
     right: AuthRight,
-    keys: KeySelection,
+    keys: PermissionTarget,
     options?: CallOptions,
   ): Promise<void>;
-  /** Revokes the role's permission for exactly these keys. */
-  revokePermission(role: string, keys: KeySelection, options?: CallOptions): Promise<void>;
+  /** Revokes the role's permission for exactly these keys, or for this queue or recipe. */
+  revokePermission(role: string, keys: PermissionTarget, options?: CallOptions): Promise<void>;
   /** Creates an API token, which is valid until deleted. The secret is returned only once. */
   createToken(user: string, id: string, options?: CallOptions): Promise<string>;
   /** Deletes an API token. Takes effect on the next request. */
@@ -220,16 +230,29 @@ export class PortAuthAdmin implements AuthAdmin {
   async grantPermission(
     role: string,
     right: AuthRight,
-    keys: KeySelection,
+    keys: PermissionTarget,
     options?: CallOptions,
   ): Promise<void> {
     AUTH_CALLS.grantPermission({ role, right, keys, options });
-    await this.#change("grantPermission", { role, right, keys }, options);
+    for (const part of keysOfTarget(keys)) {
+      await this.#change("grantPermission", { role, right, keys: part }, options);
+    }
   }
 
-  async revokePermission(role: string, keys: KeySelection, options?: CallOptions): Promise<void> {
+  async revokePermission(
+    role: string,
+    keys: PermissionTarget,
+    options?: CallOptions,
+  ): Promise<void> {
     AUTH_CALLS.revokePermission({ role, keys, options });
-    await this.#change("revokePermission", { role, keys }, options);
+    const parts = keysOfTarget(keys);
+    let missing = 0;
+    for (const part of parts) {
+      await this.#change("revokePermission", { role, keys: part }, options).catch((error) => {
+        // The role may hold only one part of a queue, for example after an interrupted call.
+        if (!isEngineError(error, "INVALID_REQUEST") || ++missing === parts.length) throw error;
+      });
+    }
   }
 
   async createToken(user: string, token: string, options?: CallOptions): Promise<string> {

@@ -1,19 +1,21 @@
-import type { AuthRole } from "@d-engine/client";
+import type { AuthRole, PermissionTarget } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import { Argument, type Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
-import { addKeyOptions, type KeyOptions, selectionOf } from "../key-options.js";
-import { escaped, jsonBytes } from "../printable.js";
+import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.js";
+import { jsonBytes } from "../printable.js";
 import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
 import { authChanges } from "../run-auth.js";
+import { addNamedTargets, namedTargets } from "../users/named-targets.js";
+import { permissionLines } from "../users/permission-lines.js";
 
 const EXAMPLES = `
 Examples:
   d-engine role add readers
   d-engine role grant-permission readers read config/ --prefix
-  d-engine role grant-permission writers readwrite jobs/ --prefix
+  d-engine role grant-permission writers readwrite --queue mails --lock invoices
   d-engine role revoke-permission readers config/ --prefix
   d-engine role get readers`;
 
@@ -33,24 +35,22 @@ export function addRoleCommand(program: Command, io: CliIo, finish: Finish): voi
     (name: string, options: RemoteOptions) =>
       change(options, `role ${name} deleted`, (auth) => auth.deleteRole(name)),
   );
-  addKeyOptions(
-    command("grant-permission", "allow a role to read or write keys")
-      .addArgument(new Argument("<right>").choices(["read", "write", "readwrite"]))
-      .argument("<key>"),
-  ).action((name: string, right: Right, key: string, options: PermissionOptions) =>
-    change(options, `role ${name} may ${right} there`, (auth) =>
-      auth.grantPermission(name, right, selectionOf(key, options)),
-    ),
+  const grant = command("grant-permission", "allow a role to use keys, queues, locks and more");
+  addTargets(
+    grant.addArgument(new Argument("<right>").choices(["read", "write", "readwrite"])),
+  ).action((name: string, right: Right, key: string | undefined, options: PermissionOptions) =>
+    change(options, `role ${name} may ${right} there`, async (auth) => {
+      for (const target of targetsOf(key, options)) await auth.grantPermission(name, right, target);
+    }),
   );
-  addKeyOptions(
-    command(
-      "revoke-permission",
-      "revoke a permission; specify the same keys as in the grant",
-    ).argument("<key>"),
-  ).action((name: string, key: string, options: PermissionOptions) =>
-    change(options, `role ${name} has lost that permission`, (auth) =>
-      auth.revokePermission(name, selectionOf(key, options)),
-    ),
+  const revoke = command(
+    "revoke-permission",
+    "revoke a permission; specify the same keys or names as in the grant",
+  );
+  addTargets(revoke).action((name: string, key: string | undefined, options: PermissionOptions) =>
+    change(options, `role ${name} has lost that permission`, async (auth) => {
+      for (const target of targetsOf(key, options)) await auth.revokePermission(name, target);
+    }),
   );
   addRemoteOptions(role.command("list").description("list the roles")).action(
     (options: RemoteOptions) => finish("reads", options, () => list(options, io)),
@@ -58,6 +58,20 @@ export function addRoleCommand(program: Command, io: CliIo, finish: Finish): voi
   command("get", "show the permissions of a role").action((name: string, options: RemoteOptions) =>
     finish("reads", options, () => get(name, options, io)),
   );
+}
+
+function addTargets(command: Command): Command {
+  return addNamedTargets(addKeyOptions(command.argument("[key]"))).hook("preAction", () => {
+    const options = command.opts<KeyOptions>();
+    if (command.processedArgs.at(-1) !== undefined) return;
+    if (isRange(options)) command.error("error: --prefix and --range-end need a key");
+    if (namedTargets(options).length === 0)
+      command.error("error: missing a key, or a name as in --queue mails");
+  });
+}
+
+function targetsOf(key: string | undefined, options: KeyOptions): PermissionTarget[] {
+  return [...namedTargets(options), ...(key === undefined ? [] : [selectionOf(key, options)])];
 }
 
 async function list(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
@@ -79,13 +93,8 @@ async function get(name: string, options: RemoteOptions, io: CliIo): Promise<Exi
     );
   }
   if (options.json) io.out(`${JSON.stringify(jsonOf(role))}\n`);
-  else for (const permission of role.permissions) io.out(`${lineOf(permission)}\n`);
+  else for (const line of permissionLines(role)) io.out(`${line}\n`);
   return EXIT.ok;
-}
-
-function lineOf({ right, key, end }: AuthRole["permissions"][number]): string {
-  if (end === undefined) return `${right}\t${escaped(key)}`;
-  return `${right}\tfrom ${escaped(key)} ${end.length === 0 ? "on" : `up to ${escaped(end)}`}`;
 }
 
 function jsonOf({ name, permissions }: AuthRole): object {

@@ -8,19 +8,29 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
 import { authChanges } from "../run-auth.js";
+import { addUser, type NewUser } from "../users/add-user.js";
+import { addNamedTargets, collect, namedTargets } from "../users/named-targets.js";
 
 const EXAMPLES = `
 Examples:
   d-engine user add alice
+  d-engine user add mailer --queue mails --key-prefix sent/ --new-token-file mailer.token
   d-engine user add ci --no-password
   d-engine user create-token ci build > token
   d-engine user grant-role alice readers
   d-engine user passwd alice --new-password-file ./secret
   d-engine user list
 
+With --queue and similar flags, "add" also creates a role with the user's name, which may read and
+write what you have named.
+
 In a terminal, you are prompted for the new password. Otherwise, it is read from standard input.`;
 
-type AddOptions = RemoteOptions & NewPasswordOptions & { readonly password: boolean };
+interface AddOptions extends RemoteOptions, NewPasswordOptions {
+  readonly password: boolean;
+  readonly keyPrefix?: readonly string[];
+  readonly newTokenFile?: string;
+}
 
 export function addUserCommand(program: Command, io: CliIo, finish: Finish): void {
   const user = program.command("user").description("manage users, passwords and tokens");
@@ -28,13 +38,18 @@ export function addUserCommand(program: Command, io: CliIo, finish: Finish): voi
   const command = (name: string, description: string): Command =>
     addRemoteOptions(user.command(name).description(description));
   const change = authChanges(io, finish);
-  addNewPasswordOption(command("add", "add a user").argument("<name>"))
+  addNamedTargets(addNewPasswordOption(command("add", "add a user").argument("<name>")))
+    .option(
+      "--key-prefix <prefix>",
+      "permission for the keys with this prefix; repeatable",
+      collect,
+    )
+    .option("--new-token-file <path>", "save a token in this file instead of asking for a password")
     .option("--no-password", "create a user that can authenticate only with tokens")
     .action((name: string, options: AddOptions) =>
-      change(options, `user ${name} added`, async (auth) => {
-        if (options.password === false) await auth.addUser(name);
-        else await auth.addUser(name, { password: await readNewPassword(name, options, io) });
-      }),
+      change(options, `user ${name} added`, async (auth) =>
+        addUser(auth, await newUserOf(name, options, io)),
+      ),
     );
   command("delete", "delete a user and its tokens")
     .argument("<name>")
@@ -83,6 +98,20 @@ export function addUserCommand(program: Command, io: CliIo, finish: Finish): voi
     .action((name: string, options: RemoteOptions) =>
       finish("reads", options, () => get(name, options, io)),
     );
+}
+
+async function newUserOf(name: string, options: AddOptions, io: CliIo): Promise<NewUser> {
+  const { keyPrefix = [], newTokenFile: tokenFile, newPasswordFile } = options;
+  // An unset shell variable must not grant every key.
+  if (keyPrefix.includes("")) {
+    const message = '--key-prefix is empty; to grant all keys, use "role grant-permission"';
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  const targets = [...namedTargets(options), ...keyPrefix.map((prefix) => ({ prefix }))];
+  const hasPassword =
+    options.password && (tokenFile === undefined || newPasswordFile !== undefined);
+  const password = hasPassword ? await readNewPassword(name, options, io) : undefined;
+  return { name, password, targets, tokenFile };
 }
 
 function addNewPasswordOption(command: Command): Command {

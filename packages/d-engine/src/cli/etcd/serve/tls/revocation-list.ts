@@ -1,6 +1,6 @@
 import { statSync } from "node:fs";
 import { type FileFormat, pemText, readUserFileSync } from "@d-engine/platform/internal";
-import { type DerElement, decodeDer, TAG } from "./der.js";
+import { type DerElement, decodeDer, TAG } from "../../../certificates/der.js";
 
 /**
  * A file with a certificate revocation list, in DER or PEM. As in etcd, only the serial numbers

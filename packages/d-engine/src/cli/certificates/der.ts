@@ -1,6 +1,7 @@
 /** The little of DER (X.690) that certificates and revocation lists need and Node.js lacks. */
 
 export const TAG = {
+  boolean: 0x01,
   integer: 0x02,
   bits: 0x03,
   octets: 0x04,
