@@ -31,7 +31,6 @@ export class EarlyReleases {
   readonly #driver: Driver<WriteOutcome>;
   readonly #store: KvStateMachine;
   readonly #command = new PlainLock();
-  #authChanges = 0;
 
   constructor(driver: Driver<WriteOutcome>, store: KvStateMachine) {
     this.#driver = driver;
@@ -49,7 +48,7 @@ export class EarlyReleases {
   ): Promise<T> | undefined {
     const plain = this.#command;
     const { pending } = this;
-    if (this.#authChanges > 0 || !plain.read(command) || plain.isEnqueue || plain.mark) return;
+    if (!plain.read(command) || plain.isEnqueue || plain.mark) return;
     const key = plain.key(command);
     if (!key.startsWith(lockPrefix) || pending.has(key)) return undefined;
     const { records } = this.#store;
@@ -73,14 +72,6 @@ export class EarlyReleases {
     applied.catch(() => pending.delete(key));
     options.onOrdered?.();
     return applied;
-  }
-
-  /** Answers no release during `change`, which may enable authentication and so refuse it. */
-  pauseDuring<T>(change: Promise<T>): Promise<T> {
-    this.#authChanges += 1;
-    return change.finally(() => {
-      this.#authChanges -= 1;
-    });
   }
 
   /** Returns a range for each key of `lease` that is being released. */

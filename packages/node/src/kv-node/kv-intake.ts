@@ -5,7 +5,7 @@ import { decodeProposed } from "@d-engine/kv/internal";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import type { AlarmState } from "../driver/membership/alarm-log.js";
 import type { Admission } from "../driver/writes/admission-control.js";
-import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
+import { accessOf, type Caller, identityOf, PROGRAM, throwDenial } from "./caller.js";
 import { AUTH_LEVEL, EXCHANGE_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
 import { checkAlarms } from "./raised-alarms.js";
 
@@ -34,6 +34,7 @@ export class KvIntake {
   readonly #store: KvStateMachine;
   readonly #features: FeatureGate;
   readonly #stamped = new Slab();
+  #authChanges = 0;
 
   constructor(driver: KvIntakeDriver, store: KvStateMachine, features: FeatureGate) {
     this.#driver = driver;
@@ -61,7 +62,7 @@ export class KvIntake {
 
   #prepare(command: Uint8Array, caller: Caller | undefined): KvProposal | undefined {
     const { auth } = this.#store;
-    if (auth.enabled) {
+    if (this.#needsIdentity(caller)) {
       // Check leadership first (a follower may not know the token), then authenticate the caller,
       // and only then decode the command.
       this.checkLeads();
@@ -90,12 +91,32 @@ export class KvIntake {
     return this.#admitAs(command, caller, this.#store.demandsOf(command));
   }
 
+  /** Notes that a proposed change of users is in flight until `change` settles. */
+  duringAuthChange<T>(change: Promise<T>): Promise<T> {
+    this.#authChanges += 1;
+    return change.finally(() => {
+      this.#authChanges -= 1;
+    });
+  }
+
+  get isAuthChanging(): boolean {
+    return this.#authChanges > 0;
+  }
+
+  /**
+   * A change in flight may enable authentication, which would refuse the program's own writes that
+   * follow it in the log. If it does not, the store ignores their identity.
+   */
+  #needsIdentity(caller: Caller = PROGRAM): boolean {
+    return this.#store.auth.enabled || (this.#authChanges > 0 && caller === PROGRAM);
+  }
+
   /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
     // A restored backup may have auth enabled before the auth feature level is recorded.
     this.#checkLevel(Math.max(demands.level, AUTH_LEVEL));
     const { auth } = this.#store;
-    if (!auth.enabled) return this.#stampedIf(demands, command);
+    if (!this.#needsIdentity(caller)) return this.#stampedIf(demands, command);
     const named = withIdentity(this.#stamped, command, identityOf(auth, caller));
     return this.#stampedIf(demands, named);
   }

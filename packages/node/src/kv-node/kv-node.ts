@@ -425,7 +425,11 @@ export class KvNode implements LocalNode {
         if (outcome.refusal !== undefined) throw enabledMeanwhile();
         return finishApplied(finish, outcome);
       };
-      const released = options?.onOrdered && this.#releases.propose(command, finishPlain, options);
+      // A change in flight may enable authentication, and so refuse a release that was answered.
+      const mayRelease = options?.onOrdered !== undefined && !this.#intake.isAuthChanging;
+      const released = mayRelease
+        ? this.#releases.propose(command, finishPlain, options)
+        : undefined;
       return released ?? this.driver.propose(command, finishPlain, options);
     }
     const result = this.#propose(proposal, finish, options);
@@ -616,7 +620,7 @@ export class KvNode implements LocalNode {
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#releases.pauseDuring(this.#propose(proposal, asIs, options));
+    return this.#intake.duringAuthChange(this.#propose(proposal, asIs, options));
   }
 
   /** Throws if the caller may not, or may no longer, read the watched keys. */

@@ -3,12 +3,25 @@ import { addUsers, authChange } from "../../../server/test/auth-changes.js";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { follow, resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
+import { ANONYMOUS, PROGRAM } from "./caller.js";
+
+it.each([
+  { who: "the host", caller: undefined, change: "enable" },
+  { who: "a guest", caller: PROGRAM, change: "enable" },
+  { who: "the host", caller: undefined, change: "disable" },
+] as const)("applies a write of $who that directly follows $change", async ({ caller, change }) => {
+  const { clock, node, store } = await startLeader();
+  await resolved(clock, addUsers(node.auth));
+  const changing = node.auth.change(authChange(change));
+  await resolved(clock, Promise.all([changing, node.write(put("k", "1"), { caller })]));
+  expect(store.get(utf8("k"))).toEqual(utf8("1"));
+});
 
 it("rejects a write that was admitted before authentication was enabled but appended afterward", async () => {
   const { clock, node, store } = await startLeader();
   await resolved(clock, addUsers(node.auth));
   const enabling = node.auth.change(authChange("enable"));
-  const write = follow(node.write(put("k", "1")));
+  const write = follow(node.write(put("k", "1"), { caller: ANONYMOUS }));
   await resolved(clock, enabling);
   await clock.advanceUntil(() => write().kind !== "pending");
   expect(write()).toMatchObject({ kind: "rejected", outcome: "rejected" });
