@@ -69,6 +69,9 @@ describe("secure", () => {
     expect((await secure(first, first)).err).toContain("listed twice");
     expect((await secure("0.0.0.0:1")).err).toContain("cannot connect");
     expect((await run("secure", first, "--out", dataDir)).err).toContain("has other files");
+    expect((await run("secure", first, "--out", import.meta.filename)).err).toContain(
+      "cannot list",
+    );
     expect(existsSync(out)).toBe(false);
     expect(await engine.auth.describe()).toMatchObject({ enabled: false, users: [] });
   });

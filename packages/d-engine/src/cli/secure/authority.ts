@@ -14,7 +14,7 @@ export interface Authority extends Certified {
 
 /** Reads the authority of an earlier run. Returns `undefined` if the folder is missing or empty. */
 export async function readAuthority(folder: string): Promise<Authority | undefined> {
-  if (!existsSync(folder) || readdirSync(folder).length === 0) return undefined;
+  if (!existsSync(folder) || isEmptyFolder(folder)) return undefined;
   if (!existsSync(join(folder, "cluster-secret"))) {
     const message = `${folder} has other files; set --out to a new folder, or to that of an earlier run`;
     throw new EngineError("INVALID_REQUEST", message);
@@ -27,6 +27,16 @@ export async function readAuthority(folder: string): Promise<Authority | undefin
   }
   const clusterSecret = await readSecret(join(folder, "cluster-secret"));
   return { cert: cert.pem.toString(), key: key.pem.toString(), clusterSecret };
+}
+
+function isEmptyFolder(path: string): boolean {
+  try {
+    return readdirSync(path).length === 0;
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    const message = `cannot list ${path} (${code}); set --out to a folder of your own`;
+    throw new EngineError("INVALID_REQUEST", message, { cause });
+  }
 }
 
 export function createAuthority(folder: string): Authority {
