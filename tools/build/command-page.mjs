@@ -18,7 +18,7 @@ const parts = [
   { title: "Back up and repair", names: "snapshot compact repair" },
   { title: "Read and write keys", names: "ls get put delete scan watch cas txn lease" },
   { title: "Run a command under a lock", names: "lock elect" },
-  { title: "Servers", names: "start config auth user role" },
+  { title: "Servers", names: "start config secure auth user role" },
   { title: "Clusters", names: "member leader verify rescue etcd" },
 ];
 
