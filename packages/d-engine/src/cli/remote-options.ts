@@ -9,6 +9,7 @@ import {
 } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { parseEndpoints } from "@d-engine/rpc";
+import { authOver, type ControlPort } from "@d-engine/server/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   addCredentialOptions,
@@ -18,6 +19,7 @@ import {
 import { directoryOption } from "./directory-option.js";
 import { readTimeoutMs } from "./numbers.js";
 import { RESCUE_ADVICE } from "./rescue-advice.js";
+import { forwardingAdmin, throughFollower } from "./through-follower.js";
 import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.js";
 import { withDirectory } from "./with-directory.js";
 
@@ -95,7 +97,7 @@ export function withAdmin<Result>(
   options: RemoteOptions,
   use: (admin: ClusterAdmin) => Promise<Result>,
 ): Promise<Result> {
-  return withConnection(options, connectAdmin, use);
+  return withConnection(options, connectAdmin, use, forwardingAdmin);
 }
 
 /** Like `withClient`, with an admin client for the same nodes. */
@@ -109,7 +111,12 @@ export function withClientAndAdmin<Result>(
     const close = async () => void (await Promise.all([client.close(), admin.close()]));
     return { client, admin, [Symbol.asyncDispose]: close };
   };
-  return withConnection(options, open, ({ client, admin }) => use(client, admin));
+  return withConnection(
+    options,
+    open,
+    ({ client, admin }) => use(client, admin),
+    (port, both) => ({ ...both, admin: forwardingAdmin(port, both.admin) }),
+  );
 }
 
 /** Like `withClient`, for managing users and roles. */
@@ -117,25 +124,35 @@ export function withAuth<Result>(
   options: RemoteOptions,
   use: (auth: AuthAdmin) => Promise<Result>,
 ): Promise<Result> {
-  return withConnection(options, connectAuth, use);
+  return withConnection(options, connectAuth, use, authOver);
 }
 
 async function withConnection<Connection extends AsyncDisposable, Result>(
   options: RemoteOptions,
   open: (endpoints: readonly string[], given: ConnectOptions) => Connection | Promise<Connection>,
   use: (connection: Connection, lost?: AbortSignal) => Promise<Result>,
+  forwarding?: (port: ControlPort, direct: Connection) => Connection,
 ): Promise<Result> {
   const given = await connectOptions(options);
-  const run = async (endpoints: readonly string[], lost?: AbortSignal): Promise<Result> => {
+  const run = async (
+    endpoints: readonly string[],
+    lost?: AbortSignal,
+    port?: ControlPort,
+  ): Promise<Result> => {
     await using connection = await open(endpoints, given);
     // Closing the connection releases the command's locks and ends its watches.
     lost?.addEventListener("abort", () => void connection[Symbol.asyncDispose]());
     lost?.throwIfAborted();
-    return await use(connection, lost);
+    return await use(port && forwarding ? forwarding(port, connection) : connection, lost);
   };
   const { dataDir } = options;
-  if (dataDir !== undefined)
-    return await withDirectory(dataDir, (endpoint, lost) => run([endpoint], lost));
+  if (dataDir !== undefined) {
+    return await withDirectory(dataDir, (endpoint, lost, { directory }) => {
+      if (forwarding === undefined) return run([endpoint], lost);
+      const timed = { ...given, timeoutMs: options.timeout };
+      return throughFollower(directory, timed, (port) => run([endpoint], lost, port));
+    });
+  }
   try {
     return await run(options.endpoints);
   } catch (error) {

@@ -88,6 +88,32 @@ describe("secure", () => {
   });
 });
 
+it("administers a secured cluster through the directory of a follower", async () => {
+  await secure(first, second);
+  await restart();
+  await run("member", "add", "2", second);
+  dataDir = scratchFolder();
+  await using follower = await EmbeddedEngine.start(dataDir, { ...settingsOf(2), ...small });
+  await follower.client().put("k", "v");
+  const commands = [
+    "user add w --no-password --queue a",
+    "role get w",
+    "member promote 2",
+    "ls",
+    "compact",
+    "status",
+    "verify",
+    "space",
+    "auth enable",
+    `snapshot save ${out}/b`,
+    `secure ${first} ${second} --out ${out}`,
+    "leader transfer 2",
+  ];
+  for (const command of commands) {
+    expect.soft(await run(...command.split(" ")), command).toMatchObject({ code: 0, err: "" });
+  }
+});
+
 describe("permissions by name", () => {
   const add = (...flags: readonly string[]) =>
     run("user", "add", "w", "--new-token-file", join(out, "token"), ...flags);

@@ -1,0 +1,47 @@
+import { type ClusterAdmin, type ConnectOptions, connectAdmin } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import {
+  adminOver,
+  type ControlPort,
+  callHost,
+  type GuestDirectory,
+} from "@d-engine/server/internal";
+
+/**
+ * Runs `use` with the control port of a directory's host if its node follows another member, and
+ * otherwise without. The socket's own admin services cannot reach the leader, but `engine.admin`
+ * and `engine.auth`, which the port calls, can.
+ */
+export async function throughFollower<Result>(
+  { link }: GuestDirectory,
+  options: ConnectOptions & { readonly timeoutMs: number },
+  use: (port?: ControlPort) => Promise<Result>,
+): Promise<Result> {
+  await using admin = connectAdmin([link.endpoint], options);
+  const { nodeId, leaderId = nodeId } = await admin.status();
+  const caller = leaderId === nodeId ? undefined : link.controlCaller?.();
+  if (caller === undefined) return await use();
+  const { timeoutMs } = options;
+  const port: ControlPort = (request, signal) => callHost(caller, request, { signal, timeoutMs });
+  try {
+    return await use((await isServed(port)) ? port : undefined);
+  } finally {
+    caller.close();
+  }
+}
+
+/** A download needs no leader, and is faster over the `direct` connection. */
+export function forwardingAdmin(port: ControlPort, direct: ClusterAdmin): ClusterAdmin {
+  return { ...adminOver(port), downloadSnapshot: (options) => direct.downloadSnapshot(options) };
+}
+
+/** A host of version 0.2.0 has no control service. */
+async function isServed(port: ControlPort): Promise<boolean> {
+  try {
+    await port({ method: "status", args: [] });
+    return true;
+  } catch (error) {
+    if (isEngineError(error, "UNIMPLEMENTED")) return false;
+    throw error;
+  }
+}
