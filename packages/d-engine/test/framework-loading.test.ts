@@ -160,3 +160,14 @@ it("lets a later import resolve a linked package, as pnpm installs them", async 
     clearInterval(kept);`;
   expect((await (await runProgram(test, code)).result).stdout).toBe("false\n");
 });
+
+it("does not silently ignore the cluster settings of a second start", async (test) => {
+  const code = `await SharedEngine.start("./data");
+    const listen = "127.0.0.1:" + process.env.PORT;
+    await SharedEngine.start("./data", { listen });
+    await SharedEngine.start("./data", { join: [listen] }).catch((error) => console.log(error.code));`;
+  expect(await (await runProgram(test, code)).result).toMatchObject({
+    stdout: "INVALID_REQUEST\n",
+    stderr: expect.stringContaining("listen is ignored"),
+  });
+});

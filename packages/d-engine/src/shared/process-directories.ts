@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { EngineError } from "@d-engine/core";
 import { files } from "@d-engine/platform/internal";
 import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
 import { backupLogger, DirectoryStandby } from "@d-engine/server/internal";
@@ -42,6 +43,15 @@ export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> 
     entry.isOver = true;
     await opened.election.close();
   };
+  const isOffline = opened.election.listens === false && isIsolated(opened.status.current);
+  const opener = `this process has already opened ${name} without cluster settings`;
+  if (isOffline && (config.join ?? config.initialCluster) !== undefined) {
+    await leave();
+    const message = `${opener}, as a store of its own: pass the same settings to every start`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  if (isOffline && config.listen !== undefined)
+    process.emitWarning(`listen is ignored: ${opener}`, { code: "D_ENGINE_NOT_LISTENING" });
   return { ...opened, leave };
 }
 
