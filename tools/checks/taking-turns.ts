@@ -42,6 +42,19 @@ export const TURNS = [
   ],
   ["tools/faults/fuzz/fuzz.test.ts", "packages/etcd/src/snapshot/etcd-file.test.ts"],
   ["packages/d-engine/test/tls.test.ts", "packages/d-engine/test/s3-backups.test.ts"],
+  [
+    "packages/d-engine/test/used-directory.test.ts",
+    "packages/d-engine/test/shared-settings.test.ts",
+  ],
+  [
+    "packages/d-engine/test/cli/secure-command.test.ts",
+    "packages/d-engine/test/named-permissions.test.ts",
+  ],
+  [
+    "packages/d-engine/test/framework-shutdown.test.ts",
+    "packages/d-engine/test/one-to-three.test.ts",
+  ],
+  ["tools/checks/packages/next.test.ts", "tools/checks/packages/sveltekit.test.ts"],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */

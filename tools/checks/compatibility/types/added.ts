@@ -3,8 +3,8 @@
  * will be supported in every later release. A name that only our own packages need belongs in `./internal`.
  */
 export const ADDED: Readonly<Record<string, readonly string[]>> = {
-  "d-engine": ["PagesOptions"],
-  "d-engine/client": ["PagesOptions"],
+  "d-engine": ["PagesOptions", "PermissionTarget"],
+  "d-engine/client": ["PagesOptions", "PermissionTarget"],
   "d-engine/console": ["consoleFetchHandler"],
   "d-engine/framework": ["BackgroundOptions", "runInBackground", "startEngine"],
   "d-engine/jobs": [
