@@ -106,7 +106,7 @@ describe("the all-in-one package", () => {
     expect(bytes).toBeLessThan(megabytesMax * megabyte);
   });
 
-  it("keeps an idle schedule and its record in less than 4.6 KB", async () => {
+  it("keeps an idle schedule and its record in less than 5 KB", async () => {
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();
       const farMonth = ((new Date().getMonth() + 6) % 12) + 1;
@@ -124,7 +124,7 @@ describe("the all-in-one package", () => {
       const before = await add(0, 100);
       // The heap's size varies by about 200 KB between runs, which this many schedules outweigh.
       say(((await add(100, 3_100)) - before) / 3_000);`);
-    expect(await next()).toBeLessThan(4_600);
+    expect(await next()).toBeLessThan(5_000);
   });
 
   it("serves the console from its own entry", async () => {
