@@ -33,7 +33,8 @@ interface Copies {
  * the first. Both would keep running, the first with the old code. So a second copy either replaces
  * the first or causes a warning. Copies that are started together, as in a loop, are deliberate.
  */
-export function registerCopy(copy: RunningCopy, group = CopyGroup.current()): () => void {
+export function registerCopy(copy: RunningCopy, startedIn?: CopyGroup): () => void {
+  const group = startedIn ?? CopyGroup.current();
   const { client, what, replace } = copy;
   if (group?.signal.aborted || isSkippedByBuild(what)) {
     // The caller is still being constructed. It cannot take any work this soon.

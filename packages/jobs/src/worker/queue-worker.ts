@@ -41,7 +41,7 @@ interface WorkerSetup<Data> {
   readonly options: WorkOptions<Data>;
   readonly handlers: Handlers<Data>;
   /** The function or file name that the program gave. */
-  readonly given: unknown;
+  readonly given?: unknown;
   readonly check: Check<Data> | undefined;
 }
 
