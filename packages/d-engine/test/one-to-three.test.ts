@@ -84,6 +84,7 @@ it("follows the growth guide under traffic, and then survives the loss of the fi
   await eventually(async () => (await machines.run(listMembers!)).match(/, voter/g)).toHaveLength(
     3,
   );
+  expect(await machines.run(listMembers!.replace("10.0.0.2", "10.0.0.1"))).not.toContain("unix:");
   const settings = machines.localize("1", "/etc/d-engine/node.toml");
   const joinLine = machines.localize("1", /^join = .*/m.exec(guide)![0]);
   writeFileSync(settings, readFileSync(settings, "utf8").replace("[cluster]", `$&\n${joinLine}`));

@@ -25,6 +25,8 @@ import { withDirectory } from "./with-directory.js";
 
 /** Options of every command that talks to a cluster. */
 export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptions {
+  /** With `dataDir`, whether to use the host's `engine.admin` even on the leader. */
+  readonly asksEngine?: boolean;
   readonly endpoints: readonly string[];
   readonly timeout: number;
   readonly json: boolean;
@@ -150,7 +152,12 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
     return await withDirectory(dataDir, (endpoint, lost, { directory }) => {
       if (forwarding === undefined) return run([endpoint], lost);
       const timed = { ...given, timeoutMs: options.timeout };
-      return throughFollower(directory, timed, (port) => run([endpoint], lost, port));
+      return throughFollower(
+        directory,
+        timed,
+        (port) => run([endpoint], lost, port),
+        options.asksEngine,
+      );
     });
   }
   try {

@@ -16,10 +16,11 @@ export async function throughFollower<Result>(
   { link }: GuestDirectory,
   options: ConnectOptions & { readonly timeoutMs: number },
   use: (port?: ControlPort) => Promise<Result>,
+  evenOnLeader = false,
 ): Promise<Result> {
   await using admin = connectAdmin([link.endpoint], options);
   const { nodeId, leaderId = nodeId } = await admin.status();
-  const caller = leaderId === nodeId ? undefined : link.controlCaller?.();
+  const caller = leaderId === nodeId && !evenOnLeader ? undefined : link.controlCaller?.();
   if (caller === undefined) return await use();
   const { timeoutMs } = options;
   const port: ControlPort = (request, signal) => callHost(caller, request, { signal, timeoutMs });

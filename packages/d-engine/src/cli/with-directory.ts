@@ -55,7 +55,7 @@ export async function openStoreDirectory(dataDir: string): Promise<GuestDirector
   });
   const directory = found && (await openGuestDirectory(resolve(dataDir)));
   if (directory) return directory;
-  const advice = `start an engine on it first: d-engine start --data-dir ${dataDir}`;
+  const advice = `check the path, and start your application first, or d-engine start --data-dir ${dataDir}`;
   throw new EngineError("INVALID_REQUEST", `no data found in ${dataDir}; ${advice}`);
 }
 

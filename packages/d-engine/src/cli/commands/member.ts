@@ -78,7 +78,10 @@ export function addMemberCommand(program: Command, io: CliIo, finish: Finish): v
 }
 
 async function list(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  const members = await withAdmin(options, (admin) => admin.members());
+  let members = await withAdmin(options, (admin) => admin.members());
+  // On a directory's socket, a node gives that socket as its address.
+  if (members.members.length > 1 && members.members.some(({ address }) => /^unix:/.test(address)))
+    members = await withAdmin({ ...options, asksEngine: true }, (admin) => admin.members());
   if (options.json) io.out(`${JSON.stringify(jsonMembers(members))}\n`);
   else io.out(`${humanMembers(members).join("\n")}\n`);
   return EXIT.ok;
