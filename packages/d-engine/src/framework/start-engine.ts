@@ -9,7 +9,8 @@ import { SHUTDOWN_TIMEOUT_MS, Shutdown } from "./shutdown.js";
 
 /**
  * Starts a `SharedEngine` that lives as long as your framework's server. Every call with the same
- * directory returns the same engine, with the settings of the first call. Do not close it.
+ * directory returns the same engine, with the settings of the first call. Do not close it after
+ * a request.
  *
  * - On SIGTERM or SIGINT, open requests finish, then running jobs, and then the process exits. Each
  *   of the two waits takes at most `closeTimeoutMs`, which here is 20 seconds by default.
