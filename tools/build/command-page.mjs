@@ -32,6 +32,7 @@ const sharedBy = [
   { title: "Lock options", commands: ["lock", "elect"] },
   { title: "Node options", commands: ["start", "config check"] },
   { title: "Password options", commands: ["user add", "user passwd"] },
+  { title: "Permission options", commands: ["role grant-permission", "role revoke-permission"] },
   { title: "Membership options", commands: ["member add", "member remove"] },
   { title: "New cluster options", commands: ["snapshot restore", "etcd import"] },
 ];
