@@ -71,6 +71,32 @@ describe("a permission for a queue", () => {
     await events.return?.();
   });
 
+  it.each(["none", "read"] as const)(
+    "runs no child with %s access to its parent",
+    async (access) => {
+      const [above, below] = [`above-${access}`, `below-${access}`];
+      const { client, role } = await userWith({ queue: below });
+      if (access === "read") await engine.auth.grantPermission(role, access, { queue: above });
+      const [parents, children] = [queue(engine.client(), above), queue(client, below)];
+      await using _parents = parents.work((job) =>
+        job.child("part", queue(engine.client(), below), 1),
+      );
+      const { id } = await parents.add(1);
+      const attempts: number[] = [];
+      const work = () => children.work((job) => attempts.push(job.attempt));
+      expect(await work().closed).toMatchObject({
+        ...denied,
+        message: expect.stringContaining(above),
+      });
+      expect(await children.counts()).toMatchObject({ waiting: 1, active: 0 });
+
+      await engine.auth.grantPermission(role, "readwrite", { queue: above });
+      await using _children = work();
+      await parents.result(id);
+      expect(attempts).toEqual([1]);
+    },
+  );
+
   it("covers managing the jobs of a worker that also serves other queues", async () => {
     const mails = queue((await userWith({ queue: "managed" })).client, "managed");
     await using _other = queue(engine.client(), "private").work(() => undefined);

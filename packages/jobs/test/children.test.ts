@@ -200,7 +200,7 @@ async function failFamily(bed: QueueBed) {
   await bed.jobs.add(null, { id: "parent" });
   await expect(bed.jobs.result("parent")).rejects.toThrow("down");
   family.isDown = false;
-  return family;
+  return Object.assign(family, { parents });
 }
 
 it.each([0, 500, 4_000])(
@@ -253,7 +253,7 @@ async function loseChild(bed: QueueBed, how: string, undoes = false) {
     }
   };
   kids.work(handler, { onError: () => undefined });
-  bed.work((job) => job.child("outer", kids, "child"));
+  const parents = bed.work((job) => job.child("outer", kids, "child"));
   await bed.jobs.add(null, { id: "parent" });
   await bed.cluster.advance(2_000);
   if (how === "trimmed") await kids.configure({ keep: { failed: { count: 0 } } });
@@ -284,7 +284,9 @@ describe.each(["canceled", "canceled gracefully", "removed", "trimmed"])(
     it(
       "leaves no keys once its parent is removed",
       withQueue(async (bed) => {
-        await loseChild(bed, how);
+        const { parents } = await loseChild(bed, how);
+        // A worker may take over the cleanup, and finish it after `remove` has returned.
+        await parents.close();
         await bed.jobs.remove("parent");
         const { entries } = await bed.client.range({ prefix: "_coordination/jobs/" });
         const keys = entries.map(({ key }) => Buffer.from(key).toString());

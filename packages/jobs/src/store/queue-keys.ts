@@ -22,6 +22,7 @@
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  ten minutes of figures; see history/stored-history.ts
  *   use-reserve[/PERCENT]      never written; see `usingReserve`
+ *   probe                      never written; see worker/parent-access.ts
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
  *   live/permit/ORDER          the start of an attempt that counts toward the rate limit, with a TTL

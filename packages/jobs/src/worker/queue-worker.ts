@@ -29,6 +29,7 @@ import { type Ending, endAttempt, unrecorded } from "./end-attempt.js";
 import type { Handlers } from "./handlers.js";
 import { Intake, isRefused } from "./intake.js";
 import { type Crash, Maintenance } from "./maintenance.js";
+import { ParentAccess } from "./parent-access.js";
 import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
 import { ReservePolicy } from "./reserve-policy.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
@@ -67,6 +68,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #exchanges: Chore;
   readonly #cancellations: Chore;
   readonly #pauses: PauseMonitor;
+  readonly #parents: ParentAccess;
   /** The keys of the queue's workers that ignore journals. */
   readonly #olderWorkers = new Set<string>();
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
@@ -122,6 +124,7 @@ export class QueueWorker<Data> implements Worker {
       isRunning: (run) => this.#isRunning(run),
       onError,
     });
+    this.#parents = new ParentAccess(store, onError);
     this.#host = this.#newHost();
     setup.handlers.attach?.({
       ...this.#host,
@@ -382,7 +385,7 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #start(claim: Claim): void {
-    const { group, attempts } = claim.job.record;
+    const { parent } = claim.job.record;
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
     const job = new RunningJob(claim, this.#host);
@@ -392,6 +395,21 @@ export class QueueWorker<Data> implements Worker {
       // Other jobs may be waiting behind more suspects than an exchange looks past.
       this.#claimer.useTxnOnce();
     }
+    if (parent && this.#parents.needsCheck(parent.queue))
+      void this.#runIfAllowed(job, parent.queue);
+    else this.#run(job);
+  }
+
+  async #runIfAllowed(job: RunningJob<Data>, parentQueue: string): Promise<void> {
+    const denial = await this.#parents.denial(parentQueue);
+    if (denial !== undefined) this.#onBroken(denial);
+    if (denial !== undefined || job.signal.aborted || this.#state === "closed") job.skip();
+    else this.#run(job);
+  }
+
+  #run(job: RunningJob<Data>): void {
+    const { claim } = job;
+    const { group, attempts } = claim.job.record;
     if (this.#state === "releasing") return job.skip();
     if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
       return job.skip();
