@@ -3,6 +3,7 @@ import { tlsSourceOf } from "@d-engine/rpc/http2";
 import type { CallOptions, ClusterView } from "../api/client-types.js";
 import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-options.js";
 import { grpcPorts } from "../connections/default-ports.js";
+import { withinCluster } from "../connections/known-cluster.js";
 import { NodeConnections } from "../connections/node-connections.js";
 
 /** One node's view of the cluster, or the reason why it could not be fetched. */
@@ -17,15 +18,17 @@ export type ProbeResult =
  */
 export async function probeEndpoints(
   endpoints: readonly string[],
-  options: CallOptions & Pick<ConnectOptions, "tls"> = {},
+  options: CallOptions & Pick<ConnectOptions, "tls" | "clusterId"> = {},
 ): Promise<readonly ProbeResult[]> {
   const addresses = parseEndpoints(endpoints);
   const { signal, timeoutMs = CONNECT_DEFAULTS.timeoutMs } = options;
   const { answerBytesMax } = CONNECT_DEFAULTS;
+  const ports = grpcPorts({ answerBytesMax, tls: tlsSourceOf(options.tls) });
   const transport = new NodeConnections(
     // There is no node to fail over to, so allow the full timeout for connecting.
     { ...CONNECT_DEFAULTS, connectTimeoutMs: timeoutMs },
-    grpcPorts({ answerBytesMax, tls: tlsSourceOf(options.tls) }),
+    // Without an id, the endpoints may belong to different clusters.
+    options.clusterId === undefined ? ports : withinCluster(ports, options.clusterId),
   );
   try {
     return await Promise.all(

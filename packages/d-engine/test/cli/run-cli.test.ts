@@ -151,6 +151,12 @@ describe("scan", () => {
 });
 
 describe("status", () => {
+  it("fails for a node of another cluster than --cluster-id", async () => {
+    const { code, out } = await run(["status", "--cluster-id", "another"]);
+    expect(out).toContain("the request is for a different cluster");
+    expect(code).not.toBe(0);
+  });
+
   it("shows leader, members and endpoints", async () => {
     const { code, out } = await run(["status"]);
     expect(code).toBe(0);

@@ -72,7 +72,11 @@ async function withStatusEndpoints(
 }
 
 async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
-  const connection = { timeoutMs: options.timeout, ...(await readTls(options)) };
+  const connection = {
+    timeoutMs: options.timeout,
+    clusterId: options.clusterId,
+    ...(await readTls(options)),
+  };
   const probed = await probeEndpoints(options.endpoints, connection);
   const host = await options.host?.report();
   const probes = probed.map((probe) =>

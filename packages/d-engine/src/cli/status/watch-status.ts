@@ -24,13 +24,13 @@ export interface WatchStatusOptions extends RemoteOptions {
 
 /** Shows the status of all nodes repeatedly until stopped. */
 export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promise<ExitCode> {
-  const { endpoints, interval } = options;
+  const { endpoints, interval, clusterId } = options;
   const timeoutMs = Math.min(options.timeout, Math.max(interval, pollTimeoutMsMin));
   const tls = await readTls(options);
   return await untilStopped(io, async (signal) => {
     await using poller = new ClusterPoller({
       endpoints,
-      connect: (addresses) => connectAdmin(addresses, { timeoutMs, ...tls }),
+      connect: (addresses) => connectAdmin(addresses, { timeoutMs, clusterId, ...tls }),
       nowMs: () => performance.now(),
     });
     const screen = io.terminal === undefined || options.json ? undefined : new LiveScreen(io);
