@@ -200,7 +200,7 @@ async function failFamily(bed: QueueBed) {
   await bed.jobs.add(null, { id: "parent" });
   await expect(bed.jobs.result("parent")).rejects.toThrow("down");
   family.isDown = false;
-  return Object.assign(family, { parents });
+  return family;
 }
 
 it.each([0, 500, 4_000])(
@@ -265,7 +265,7 @@ async function loseChild(bed: QueueBed, how: string, undoes = false) {
     "failed",
   ]);
   family.isDown = false;
-  return family;
+  return Object.assign(family, { parents });
 }
 
 describe.each(["canceled", "canceled gracefully", "removed", "trimmed"])(
