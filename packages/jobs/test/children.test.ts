@@ -231,6 +231,39 @@ it(
   }),
 );
 
+it.each([
+  { fromStep: undefined, runs: 1 },
+  { fromStep: "all", runs: 2 },
+])("runs a failed child of allSettled $runs times with fromStep $fromStep", ({ fromStep, runs }) =>
+  withQueue(async (bed) => {
+    const kids = queue(bed.client, "kids");
+    let [childRuns, isDown] = [0, true];
+    const fail = () => {
+      childRuns += 1;
+      throw new PermanentFailure("bad");
+    };
+    kids.work((job) => (job.data === "bad" ? fail() : job.sleep("nap", 5_000)), {
+      onError: () => undefined,
+    });
+    // The parent fails before the outcome of its children is in the journal, as it can in a crash.
+    bed.work(async (job) => {
+      const all = job.children("all", kids, [{ data: "bad" }, { data: "slow" }], {
+        allSettled: true,
+      });
+      const check = job.sleep("wait", 2_000).then(() => {
+        if (isDown) throw new PermanentFailure("down");
+      });
+      await Promise.all([all, check]);
+    });
+    await bed.jobs.add(null, { id: "parent" });
+    await expect(bed.jobs.result("parent")).rejects.toThrow("down");
+    isDown = false;
+    await bed.jobs.retry("parent", fromStep ? { fromStep } : {});
+    await bed.jobs.result("parent");
+    expect(childRuns).toBe(runs);
+  })(),
+);
+
 /** Fails a parent through its child, which has charged and whose own child has charged too. */
 async function loseChild(bed: QueueBed, how: string, undoes = false) {
   const kids = queue<string>(bed.client, "kids");

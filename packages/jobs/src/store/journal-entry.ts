@@ -85,6 +85,8 @@ export interface JournalEntry {
   readonly message?: number | undefined;
   /** A hash of the data of children. */
   readonly digest?: string | undefined;
+  /** Whether failed children are part of the result, which the handler may have seen before a crash. */
+  readonly allSettled?: true | undefined;
   /** Whether the children that have failed are to run again. */
   readonly isRetried?: true | undefined;
 }

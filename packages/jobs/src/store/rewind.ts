@@ -136,9 +136,9 @@ function hasFailedChild({ children }: PastCall): boolean {
 }
 
 function hasFailed(call: PastCall): boolean {
-  const { order, threw, failures } = call.entry;
+  const { order, threw, failures, allSettled } = call.entry;
   if (order !== undefined) return threw !== undefined && call.kind !== "failure";
-  return failures !== undefined || hasFailedChild(call);
+  return failures !== undefined || (!allSettled && hasFailedChild(call));
 }
 
 function refuseUndone(id: string, failed: PastCall, next: PastCall): EngineError {

@@ -42,8 +42,9 @@ export async function reachChildren(
   const outcome = () => outcomeOf(call.name, given, childrenOf(run, call));
   if (call.entry.order !== undefined) return run.replay(call, outcome());
   if (childrenOf(run, call).ended.size < count) refuseIfEnclosed(call, NEVER);
-  if (!isBound || call.entry.digest === undefined) {
-    call.update({ digest, since: stored?.since ?? call.entry.since });
+  const allSettled = given.returns === "settled" || undefined;
+  if (!isBound || call.entry.digest === undefined || call.entry.allSettled !== allSettled) {
+    call.update({ digest, allSettled, since: stored?.since ?? call.entry.since });
     run.journal.set(call.key, call.entry);
   }
   await retryChildren(run, call, given);
