@@ -82,8 +82,13 @@ describe("openFileStorage", () => {
   });
 });
 
-/** Counts open file descriptors, or returns 0 on platforms other than Linux. */
+/** Counts open files and sockets, or returns 0 on platforms other than Linux. */
 async function openDescriptors(): Promise<number> {
   if (process.platform !== "linux") return 0;
-  return (await fs.readdir("/proc/self/fd")).length;
+  const targets = (await fs.readdir("/proc/self/fd")).map((fd) =>
+    // The descriptor of the listing itself is closed by now.
+    fs.readlink(`/proc/self/fd/${fd}`).catch(() => ""),
+  );
+  // The other kinds belong to the event loops of threads, which start and stop on their own.
+  return (await Promise.all(targets)).filter((target) => /^(\/|socket:)/.test(target)).length;
 }

@@ -128,7 +128,10 @@ export class WindowsProcess {
   constructor(cwd, command) {
     this.log = join(fs.mkdtempSync(join(prefix, "output-")), "log");
     const fd = fs.openSync(this.log, "a");
-    this.child = spawn("wine", command, { cwd, env: wineEnv, stdio: ["ignore", fd, fd] });
+    // Wine searches the path through start.exe, which can fail when two programs start together.
+    const args =
+      command[0] === "node" ? [join(nodeFolder, "node.exe"), ...command.slice(1)] : command;
+    this.child = spawn("wine", args, { cwd, env: wineEnv, stdio: ["ignore", fd, fd] });
     fs.closeSync(fd);
     /** @type {Promise<number | string>} the exit code, or the signal that killed it */
     this.ended = once(this.child, "exit").then(([code, signal]) => code ?? signal);
