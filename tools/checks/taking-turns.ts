@@ -55,6 +55,37 @@ export const TURNS = [
     "packages/d-engine/test/one-to-three.test.ts",
   ],
   ["tools/checks/packages/next.test.ts", "tools/checks/packages/sveltekit.test.ts"],
+  ["packages/d-engine/test/jobs-kills.test.ts", "packages/d-engine/test/jobs-busy.test.ts"],
+  ["packages/d-engine/test/directory-lock.test.ts", "packages/server/test/repair/any-file.test.ts"],
+  [
+    "packages/server/test/auth/member-services.test.ts",
+    "packages/server/test/auth/every-rpc.test.ts",
+  ],
+  [
+    "packages/d-engine/test/transfer-space.test.ts",
+    "packages/d-engine/test/continuous-backup.test.ts",
+  ],
+  ["packages/d-engine/test/bad-connections.test.ts", "packages/d-engine/test/etcd-limits.test.ts"],
+  [
+    "packages/d-engine/test/etcd-serve/deployments.test.ts",
+    "packages/d-engine/test/backup-credentials.test.ts",
+  ],
+  [
+    "packages/d-engine/test/directory-copy.test.ts",
+    "packages/server/src/repair/data-repair.test.ts",
+  ],
+  [
+    "packages/d-engine/test/storage-page.test.ts",
+    "packages/d-engine/test/etcd-gateway-streams.test.ts",
+  ],
+  ["tools/checks/interop/h2spec.test.ts", "tools/checks/interop/bullmq-from-redis.test.ts"],
+  ["tools/checks/platforms/runtimes.test.ts", "tools/checks/platforms/windows.test.ts"],
+  [
+    "tools/faults/chaos/failover/failover.test.ts",
+    "tools/faults/chaos/scenarios/rolling-settings.test.ts",
+  ],
+  ["packages/jobs/test/faults.test.ts", "packages/jobs/test/feature-faults.test.ts"],
+  ["packages/d-engine/src/shared/handover.test.ts", "packages/simulator/src/run-plan.test.ts"],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */

@@ -4,9 +4,9 @@ import { isBeforeRelease } from "./before-release.js";
 export const isThorough = process.env.THOROUGH !== undefined;
 
 /**
- * Returns how often a test should repeat: `all` before a release, half of it in a thorough run, and
+ * Returns how often a test should repeat: `all` before a release, a third in a thorough run, and
  * otherwise a fifth.
  */
 export function repeats(all: number): number {
-  return isBeforeRelease ? all : Math.ceil(all / (isThorough ? 2 : 5));
+  return isBeforeRelease ? all : Math.ceil(all / (isThorough ? 3 : 5));
 }

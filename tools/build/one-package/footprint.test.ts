@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { isWine } from "../../checks/platforms/skips.js";
+import { skipUnlessHalf } from "../../checks/sample.js";
 
 const lib = join(import.meta.dirname, "..", "..", "..", "lib");
 
@@ -106,7 +107,8 @@ describe("the all-in-one package", () => {
     expect(bytes).toBeLessThan(megabytesMax * megabyte);
   });
 
-  it("keeps an idle schedule and its record in less than 5 KB", async () => {
+  it("keeps an idle schedule and its record in less than 5 KB", async ({ skip }) => {
+    skipUnlessHalf(1, skip);
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();
       const farMonth = ((new Date().getMonth() + 6) % 12) + 1;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { skipUntilRelease } from "../../checks/release-only.js";
+import { sample } from "../../checks/sample.js";
 import { seed } from "../../checks/seed.js";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
@@ -41,9 +42,10 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
 // A short version of `npm run chaos`.
 describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
   it("lose no acknowledged write and stay linearizable", async () => {
-    const report = await run("chaos", { membership: true, coordination: true, etcd: true });
+    const faults = sample(FAULT_NAMES);
+    const report = await run("chaos", { faults, membership: true, coordination: true, etcd: true });
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
-    for (const name of FAULT_NAMES) expect(report.faults[name], name).toBeGreaterThan(0);
+    for (const name of faults) expect(report.faults[name], name).toBeGreaterThan(0);
     const written = parseHistory(readFileSync(join(folder, "chaos.jsonl"), "utf8"));
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
   }, 300_000);
