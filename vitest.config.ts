@@ -157,6 +157,8 @@ export default defineConfig(({ mode }) => ({
           maxConcurrency: name.startsWith("faults") ? 2 : 3,
           setupFiles: [...setupFiles, nodeEnvironment],
           ...(name === "simulations" && simulationSettings),
+          // Memory that an earlier file frees late would skew a measurement.
+          isolate: name === "faults-busy",
           sequence: { groupOrder: at + 1 },
         },
       })),

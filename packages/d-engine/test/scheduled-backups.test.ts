@@ -203,6 +203,9 @@ describe("scheduled backups of a SharedEngine", () => {
     const unfinished = `${finished()[0]}.${host.pid}.part`;
     writeFileSync(join(backupTo, unfinished), "");
     const [first] = finished();
+    // Only a backup of a later interval replaces the first.
+    const interval = () => Math.floor(Date.now() / settings.backupIntervalMs);
+    await expect.poll(interval).toBeGreaterThan(interval());
     await engine.client().put("b", "2", { timeoutMs: 20_000 });
     await expect.poll(() => names().filter((name) => name.startsWith(first!))).toEqual([]);
     await engine.admin.backUp();

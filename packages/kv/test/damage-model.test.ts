@@ -102,6 +102,6 @@ describe("a store with a damaged page", () => {
         throw new Error(`seed ${seed}`, { cause });
       }
     });
-    expect(shares.sort()[shares.length / 2]).toBeGreaterThan(0.85);
+    expect(shares.sort()[Math.floor(shares.length / 2)]).toBeGreaterThan(0.85);
   });
 });

@@ -9,7 +9,7 @@ import { NodeSecurity } from "../security/node-security.js";
 import { joinTransport } from "../start-node.js";
 
 /**
- * Decides whether a single node may go on alone although its settings name other members. A rescued
+ * Decides whether a single node may run alone although its settings name other members. A rescued
  * node keeps its old settings, and a first machine may share `join` with those that will join it.
  */
 export async function staysAlone(

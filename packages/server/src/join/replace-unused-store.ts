@@ -29,7 +29,7 @@ export function holdsData(store: KvStateMachine): boolean {
 
 /**
  * Gives the closed directory of a single node to the cluster that the settings name. Resolves to
- * false if the node is to go on alone. `isUsed` spares reading a store that is known to have data.
+ * false if the node is to run alone. `isUsed` spares reading a store that is known to have data.
  *
  * @throws EngineError `INVALID_REQUEST` if the store has data, and the errors of `joinCluster`
  */
