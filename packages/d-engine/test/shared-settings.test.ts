@@ -22,7 +22,7 @@ async function share(dataDir: string, settings: Partial<SharedConfig> = {}, deps
 
 describe("a host that does not listen", () => {
   it.each([false, true])(
-    "hands over to one that does, and goes on writing (inThread: %s)",
+    "hands over to one that does, and keeps writing (inThread: %s)",
     async (inThread) => {
       const [directory, listen] = [temporaryDirectory(), await freeAddress()];
       const client = (await share(directory, { inThread })).client();
@@ -38,7 +38,7 @@ describe("a host that does not listen", () => {
     },
   );
 
-  it("goes on serving if the new process cannot listen or join", async () => {
+  it("keeps serving if the new process cannot listen or join", async () => {
     const { joining } = await clusterToJoin();
     const directory = temporaryDirectory();
     const client = (await share(directory)).client();

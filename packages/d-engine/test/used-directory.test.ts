@@ -85,7 +85,7 @@ describe("a directory that was opened alone", () => {
     expect(identity).toMatchObject({ nodeId: 2, bootstrap: { members: { length: 2 } } });
   });
 
-  it("goes on alone as the first machine, but not as an empty store", async () => {
+  it("runs alone as the first machine, but not as an empty store", async () => {
     const settings = { listen: await freeAddress(), join: await freeAddress(), joinTimeoutMs: 100 };
     const empty = await usedDirectory();
     await expect(engineIn(empty, settings)).rejects.toThrow("did not accept this node");
@@ -93,7 +93,7 @@ describe("a directory that was opened alone", () => {
     expect(await order(await engineIn(await usedDirectory(write), settings))).toBe("own");
   });
 
-  it("goes on alone with its old settings after a rescue", async () => {
+  it("runs alone with its old settings after a rescue", async () => {
     const { first, joining } = await clusterToJoin();
     const directory = await usedDirectory(catchUp, joining);
     await rescueDirectory(directory);

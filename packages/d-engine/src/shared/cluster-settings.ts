@@ -10,7 +10,7 @@ import type { HostStatus } from "./host-status.js";
 
 /** Each handover pauses all processes, so one that keeps failing to host stops asking. */
 const requestsMax = 3;
-/** A start waits this long for a handover, which then goes on in the background. */
+/** A start waits this long for a handover, which then continues in the background. */
 const handoverMs = 30_000;
 
 /**

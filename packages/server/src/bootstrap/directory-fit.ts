@@ -3,7 +3,7 @@ import { parseHostPort } from "@d-engine/rpc";
 import type { ResolvedSettings } from "../options.js";
 import { thisHost } from "./own-member.js";
 
-/** What a data directory says about its cluster. */
+/** The cluster information stored in a data directory. */
 export interface StoredMember {
   readonly path: string;
   readonly identity: NodeIdentity;

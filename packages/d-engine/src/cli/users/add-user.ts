@@ -6,7 +6,7 @@ import { writePrivateFile } from "../private-file.js";
 export interface NewUser {
   readonly name: string;
   readonly password: string | undefined;
-  /** What the user may read and write, through a new role with the user's name. */
+  /** Read and write permissions, granted through a new role with the user's name. */
   readonly targets: readonly PermissionTarget[];
   readonly tokenFile: string | undefined;
 }
