@@ -62,5 +62,6 @@ export type {
   Retention,
   RetryOptions,
 } from "./api/job-types.js";
+export type { OutputEvent, OutputOptions } from "./api/output-types.js";
 export { Queue, queue } from "./api/queue.js";
 export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";

@@ -117,6 +117,13 @@ export class Task {
     return name?.slice(prefix.length) ?? (this.isHolding ? "a lock" : undefined);
   }
 
+  /** Returns the frames that the current code runs under, innermost first. The task's own is "task". */
+  frames(): string[] {
+    return callerFrames().map((name) =>
+      name === this.frame.name ? "task" : name.slice(prefix.length),
+    );
+  }
+
   /** Called once the function has settled. */
   end(): void {
     if (shared.holds.size > 0) shared.holds.delete(this.frame.name);

@@ -40,6 +40,7 @@ import type {
   Retention,
   RetryOptions,
 } from "./job-types.js";
+import type { OutputOptions } from "./output-types.js";
 import type { BatchOptions, WorkOptions } from "./worker-types.js";
 
 type ArgumentCheck = typeof isText;
@@ -301,6 +302,16 @@ export const checkRetry = declareCall("retry", {
 export const checkRemoveAll = declareCall("removeAll", { state: isState });
 const isFollowOptions = isOptions<FollowOptions>({ signal: CALL_CHECKS.signal });
 export const checkFollow = declareCall("follow", { id: isName, options: isFollowOptions });
+export const checkOutput = declareCall("output", {
+  id: isName,
+  options: isOptions<OutputOptions>({
+    signal: CALL_CHECKS.signal,
+    follow: isBoolean,
+    after: checkOf("the cursor of an output event", (value) => {
+      return typeof value === "string" && /^[a-k][\da-z]{1,11}-[a-k][\da-z]{1,11}$/.test(value);
+    }),
+  }),
+});
 export const checkEvents = declareCall("events", { options: isFollowOptions });
 
 /** Checks the arguments of a method that changes one job. */

@@ -40,6 +40,16 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
    * @throws EngineError `INVALID_REQUEST` if the value is not JSON or is too large
    */
   progress(value: unknown): void;
+  /**
+   * Appends JSON of up to 64 KiB to the job's output, which `queue.output` reads. Values are stored in
+   * batches, 50 milliseconds apart, and always before the step or the job ends. A replay does not repeat
+   * them. Beyond 16 MiB per job, or in a full store, values are dropped, and readers are notified.
+   *
+   * @example
+   * job.emit("resizing 40 images\n");
+   * @throws EngineError `INVALID_REQUEST` if the value is not JSON or is too large
+   */
+  emit(value: unknown): void;
 }
 
 /**
@@ -178,6 +188,8 @@ export interface StepContext {
   readonly attempt: number;
   /** Aborts with `job.signal`, after the step's `timeoutMs`, and at a graceful cancellation. */
   readonly signal: AbortSignal;
+  /** Like `job.emit`, for this attempt of this step. Use it in the callbacks of steps that run side by side. */
+  readonly emit: (value: unknown) => void;
 }
 
 /** What a step returns after its value has been through JSON. A `Date` becomes a string, for example. */

@@ -21,7 +21,7 @@ export interface StepInfo {
   /** The name that the handler has given to the step. */
   readonly name: string;
   /**
-   * A step appears once it has a stored result or failure. It is `waiting` between its attempts. A
+   * A step appears once it has returned or failed. It is `waiting` between its attempts. A
    * step or wait is `abandoned` if the job has finished without it, or was canceled gracefully.
    */
   readonly state: "waiting" | "done" | "timed-out" | "failed" | "abandoned";
@@ -35,6 +35,8 @@ export interface StepInfo {
   readonly result?: unknown;
   /** The last error of a step that has failed or is waiting for its next attempt. */
   readonly error?: JobError;
+  /** How many attempts of the step have ended. Set only if one of them has failed. */
+  readonly attempts?: number;
   /** The number of children in each state, and up to 50 of them, unfinished and failed ones first. */
   readonly children?: {
     readonly unfinished: number;

@@ -153,6 +153,10 @@ export interface JobError {
    * `Caused by: …` for each of its first five causes.
    */
   readonly stack?: string;
+  /** The step that threw the error, or that was running when the attempt timed out. */
+  readonly step?: string;
+  /** How many times in a row `step` has failed. Set only for a job's latest error. */
+  readonly stepAttempt?: number;
 }
 
 /** The worker that runs a job. */
@@ -193,6 +197,15 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly parent?: { readonly queue: string; readonly id: string };
   /** Why the job is not running. Set only by `inspect`, and by `list` with `explain`. */
   readonly reason?: JobReason;
+  /**
+   * The steps that have been running for more than five seconds, oldest first and up to ten. Set only
+   * by `inspect`, and by `list` with `explain`.
+   */
+  readonly runningSteps?: readonly {
+    readonly name: string;
+    readonly startedAt: number;
+    readonly attempt: number;
+  }[];
 }
 
 /** Why a job is not running, or why the waiting jobs of a queue do not start. */

@@ -23,6 +23,7 @@ import type { ConfigChange } from "../store/queue-config.js";
 import { QueueEvents } from "../store/queue-events.js";
 import { QueueStore } from "../store/queue-store.js";
 import { awaitResult, countJobs, readJobs } from "../store/read-jobs.js";
+import { readOutput } from "../store/read-output.js";
 import {
   cancelJob,
   changeJob,
@@ -49,6 +50,7 @@ import {
   checkHistory,
   checkId,
   checkList,
+  checkOutput,
   checkPost,
   checkQueue,
   checkRemoveAll,
@@ -80,6 +82,8 @@ import type {
   QueueSettings,
   RetryOptions,
 } from "./job-types.js";
+import type { OutputEvent, OutputOptions } from "./output-types.js";
+import { isTracing, traceSend } from "./trace-spans.js";
 import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
 
 /**
@@ -332,6 +336,24 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
+   * Yields the values of `job.emit` in order, from any process, and ends once the job has completed or
+   * failed. To resume after a disconnect, pass the `cursor` of the last event as `after`. An event of the
+   * kind `restart` says that a step has started over, and which values are outdated.
+   *
+   * @example
+   * for await (const event of videos.output(id)) if (event.kind === "value") console.log(event.value);
+   * @throws EngineError `INVALID_REQUEST` if `after` is not a cursor; `KEY_NOT_FOUND` if the job does not
+   *   exist, or is removed before the end of its output is read; `CLOSED`
+   */
+  output<Value = unknown>(
+    id: string,
+    options?: OutputOptions,
+  ): AsyncIterableIterator<OutputEvent<Value>> {
+    checkOutput({ id, options });
+    return readOutput(this.#store, id, { ...options }) as AsyncIterableIterator<OutputEvent<Value>>;
+  }
+
+  /**
    * Yields the changes to all jobs of the queue from now on, in order, whichever process makes them.
    *
    * @example
@@ -494,6 +516,15 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   #add(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
+    if (!isTracing()) return this.#insert(jobs, tx);
+    return traceSend(this.name, jobs, async (stamped, span) => {
+      const results = await this.#insert(stamped, tx);
+      if (results.length === 1) span.setJobId(results[0]!.id);
+      return results;
+    });
+  }
+
+  #insert(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
     const store = this.#store;
     if (tx) return store.changesIn(tx).inTurn(store, (change) => addJobs(change, jobs));
     return traced(this.#adder.add(jobs));

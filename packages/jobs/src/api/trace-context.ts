@@ -1,19 +1,25 @@
 /*
  * Carries the OpenTelemetry context from `add` to the handler. `@opentelemetry/api` 1.x registers
- * its propagator and context manager on a global, so this needs no dependency, and does nothing in
- * a program that does not trace.
+ * its propagator, context manager and tracer provider on a global, so this needs no dependency, and
+ * does nothing in a program that does not trace.
  */
 import { AsyncResource } from "node:async_hooks";
 
 /** Headers such as `traceparent`. */
 export type TraceCarrier = Readonly<Record<string, string>>;
 
+export interface Context {
+  getValue(key: symbol): unknown;
+  setValue(key: symbol, value: unknown): Context;
+}
+
 interface Registered {
-  readonly context?: { active(): unknown; with<T>(context: unknown, run: () => T): T };
+  readonly context?: { active(): Context; with<T>(context: Context, run: () => T): T };
   readonly propagation?: {
-    inject(context: unknown, carrier: object, setter: object): void;
-    extract(context: unknown, carrier: object, getter: object): unknown;
+    inject(context: Context, carrier: object, setter: object): void;
+    extract(context: Context, carrier: object, getter: object): Context;
   };
+  readonly trace?: { getTracer(name: string): unknown };
 }
 
 const registry = Symbol.for("opentelemetry.js.api.1");
@@ -25,7 +31,7 @@ const getter = {
   keys: (carrier: TraceCarrier) => Object.keys(carrier),
 };
 
-function registered(): Registered {
+export function registered(): Registered {
   return (globalThis as { [registry]?: Registered })[registry] ?? {};
 }
 
@@ -44,6 +50,13 @@ export function currentTrace(): TraceCarrier | undefined {
   return chars === 0 ? undefined : carrier;
 }
 
+/** Returns the caller's context with the trace of `carrier`, if the program has a context manager. */
+export function contextOf(carrier: TraceCarrier | undefined): Context | undefined {
+  const { context, propagation } = registered();
+  const active = context?.active();
+  return active && carrier && propagation ? propagation.extract(active, carrier, getter) : active;
+}
+
 export type JobContexts = <T>(carrier: TraceCarrier | undefined, run: () => T) => T;
 
 /**
@@ -57,10 +70,7 @@ export function jobContexts(): JobContexts {
     const scope = base.runInAsyncScope(newScope);
     const { context, propagation } = registered();
     if (context === undefined || propagation === undefined) return scope.runInAsyncScope(run);
-    return scope.runInAsyncScope(() => {
-      const active = context.active();
-      return context.with(carrier ? propagation.extract(active, carrier, getter) : active, run);
-    });
+    return scope.runInAsyncScope(() => context.with(contextOf(carrier)!, run));
   };
 }
 

@@ -35,14 +35,14 @@ export interface WorkOptions<Data> {
   readonly ttlMs?: number;
   /**
    * Called for every attempt that fails. It is also called when this worker recovers the job of a
-   * worker that has died. `isFinal` says that the job is now `failed`. A closing engine waits for
-   * the call.
+   * worker that has died. `isFinal` says that the job is now `failed`. If a step was the cause,
+   * `step` is its name, and `stepAttempt` counts its failures in a row. A closing engine waits for the call.
    * @defaultValue prints a process warning
    */
   readonly onError?: (
     error: unknown,
     job: JobAttempt<Data>,
-    failure: { readonly isFinal: boolean },
+    failure: { readonly isFinal: boolean; readonly step?: string; readonly stepAttempt?: number },
   ) => unknown;
   /**
    * Adds writes to the transaction in which a job becomes `failed`, so they happen exactly once. That

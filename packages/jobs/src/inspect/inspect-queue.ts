@@ -9,6 +9,7 @@ import { summarize } from "../store/read-queues.js";
 import { Explainer } from "./explainer.js";
 import { startedAttempts } from "./queue-inspector.js";
 import { readCapacity } from "./read-capacity.js";
+import { readRunningSteps } from "./read-running-steps.js";
 import { readStepLog } from "./read-step-log.js";
 
 /** A reason may take a few reads, and a page may have 1,000 jobs. */
@@ -62,7 +63,8 @@ async function explained(
   for (let at = 0; at < jobs.length; at += explainedAtOnce) {
     const part = jobs.slice(at, at + explainedAtOnce).map(async (job) => {
       const reason = await explainer.ofJob(job);
-      return reason === undefined ? job.info : { ...job.info, reason };
+      const runningSteps = job.active && (await readRunningSteps(store, job.id, options));
+      return { ...job.info, ...(reason && { reason }), ...(runningSteps && { runningSteps }) };
     });
     all.push(...(await Promise.all(part)));
   }

@@ -1,6 +1,7 @@
 import type { ChildInfo, StepInfo } from "../api/inspection-types.js";
 import { describeError } from "../api/job-errors.js";
-import { NEVER, type StoredJob } from "../store/job-record.js";
+import { readFailures } from "../store/failure-log.js";
+import { type JobRecord, NEVER, type StoredJob } from "../store/job-record.js";
 import { type JournalEntry, parseEntryKey, type StoredStep } from "../store/journal-entry.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type Children, readJournal } from "../store/read-journal.js";
@@ -23,7 +24,7 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
     const since = stored === undefined ? entry.since : stored.since;
     return { key, step, since, time: since ?? step.at ?? 0, revision: stored?.revision ?? 0 };
   });
-  return calls
+  const logged = calls
     .sort(
       (a, b) =>
         a.time - b.time ||
@@ -31,7 +32,7 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
         a.revision - b.revision ||
         (a.step.order ?? 0) - (b.step.order ?? 0),
     )
-    .map(({ key, step, since }) => {
+    .map(({ key, step, since }): StepInfo => {
       const { kind: stored, name } = parseEntryKey(key);
       const kind = stored === "failure" ? "step" : stored === "message" ? "signal" : stored;
       const until = step.until === NEVER ? undefined : step.until;
@@ -48,8 +49,43 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
         ...end,
         ...(stored === "message" && { isMessage: true as const }),
         ...(step.error && { error: describeError(error) }),
+        ...(step.failures && { attempts: step.failures + Number(end.state === "done") }),
       };
     });
+  return withFailedAttempts(logged, job.record);
+}
+
+/** The journal forgets an error that has left the handler, but the job's record names its step. */
+function withFailedAttempts(logged: readonly StepInfo[], record: JobRecord): StepInfo[] {
+  const { error, failure, state } = record;
+  const failures = readFailures(record);
+  const failuresOf = (name: string): number =>
+    name === error?.step
+      ? (error.stepAttempt ?? 1)
+      : failures.filter((one) => one.error?.step === name).length;
+  const steps = logged.map((step) => {
+    const count =
+      step.state === "done" && step.kind === "step" && !step.attempts ? failuresOf(step.name) : 0;
+    return count === 0 ? step : { ...step, attempts: count + 1 };
+  });
+  if (error?.step === undefined || state === "completed") return steps;
+  if (steps.some(({ name }) => name === error.step)) return steps;
+  const { step: name, stepAttempt: attempts = 1, ...thrown } = error;
+  const startedAt = record.failedStepSince;
+  const later = steps.findIndex((step) => (step.startedAt ?? 0) > (startedAt ?? NEVER));
+  // A job that has paused since then has taken another path.
+  const isRetried = state !== "failed" && record.waits === undefined;
+  steps.splice(later < 0 ? steps.length : later, 0, {
+    kind: "step",
+    name,
+    state: isRetried ? "waiting" : "failed",
+    startedAt,
+    endedAt: isRetried ? undefined : failure?.endedAt,
+    until: isRetried ? record.runAt : undefined,
+    error: thrown,
+    attempts,
+  });
+  return steps;
 }
 
 interface Context {

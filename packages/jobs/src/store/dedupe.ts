@@ -32,7 +32,7 @@ async function replaceable(change: QueueChange, jobs: StoredJob[]): Promise<Stor
   if (last.record.startedAt === undefined) return last;
   // Stored steps belong to the old data. No step is stored while the job is not active.
   const { keys } = change.store;
-  const steps = await change.store.read({ prefix: keys.steps(last.id) }, { countOnly: true });
+  const steps = await change.store.read(keys.journal(last.id), { countOnly: true });
   return steps.count === 0 || jobs.length > 1 ? last : undefined;
 }
 

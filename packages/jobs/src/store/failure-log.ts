@@ -58,12 +58,12 @@ function packed(failures: readonly AttemptInfo[]): EarlierFailure[] | undefined 
   return undefined;
 }
 
-function shortened({ name, message, stack }: JobError): JobError {
+function shortened({ name, message, stack, step }: JobError): JobError {
   // The ellipsis of an earlier cut must not cause another.
   const cut = (text: string, bytes: number) =>
     text.endsWith("…") && truncated(text.slice(0, -1), bytes) === text.slice(0, -1)
       ? text
       : truncated(text, bytes);
-  const start = { name, message: cut(message, earlierMax.messageBytes) };
+  const start = { name, message: cut(message, earlierMax.messageBytes), ...(step && { step }) };
   return stack === undefined ? start : { ...start, stack: cut(stack, earlierMax.stackBytes) };
 }

@@ -39,12 +39,16 @@ export interface JobRecord {
   readonly timeoutMs?: number | undefined;
   readonly uniqueForMs?: number | undefined;
   readonly trace?: TraceCarrier | undefined;
+  /** The `link` of the span of the last run. */
+  readonly lastSpan?: string | undefined;
   readonly runAt?: number | undefined;
   readonly startedAt?: number | undefined;
   readonly finishedAt?: number | undefined;
   readonly error?: JobError | undefined;
   /** The attempt that ended with `error`, and the failed ones before it. See failure-log.ts. */
   readonly failure?: Omit<EarlierFailure, "error"> | undefined;
+  /** When the failed attempt of `error.step` began. */
+  readonly failedStepSince?: number | undefined;
   readonly earlier?: readonly EarlierFailure[] | undefined;
   /** The handler's result, as JSON. */
   readonly result?: string | undefined;

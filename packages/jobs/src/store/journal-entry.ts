@@ -91,6 +91,16 @@ export interface JournalEntry {
   readonly isRetried?: true | undefined;
 }
 
+/** The value of `_running`. It counts only while the attempt with this token holds the job. */
+export interface RunningSteps {
+  readonly token: number;
+  readonly steps: readonly {
+    readonly name: string;
+    readonly startedAt: number;
+    readonly attempt: number;
+  }[];
+}
+
 /** Sets or deletes the entry `KIND/NAME`. The value is JSON. */
 export type EntryWrite = readonly [key: string, value: string | undefined];
 

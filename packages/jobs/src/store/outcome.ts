@@ -32,8 +32,8 @@ export interface Pause {
   readonly keepsSignal: boolean;
 }
 
-/** How an attempt has ended. */
-export type Outcome =
+/** How an attempt has ended. `lastSpan` is set if the run was traced. */
+export type Outcome = { readonly lastSpan?: string } & (
   | { readonly kind: "completed"; readonly result: string | undefined; readonly isDropped?: true }
   | {
       readonly kind: "failed";
@@ -43,6 +43,7 @@ export type Outcome =
       readonly delayMs?: number | undefined;
       /** The step whose stored failure is the cause. */
       readonly step?: string | undefined;
+      readonly failedStepSince?: number | undefined;
     }
   | { readonly kind: "crashed"; readonly error: JobError }
   /** The job is handed back without counting the attempt, and so is a rate `permit` that it did not use. */
@@ -51,7 +52,8 @@ export type Outcome =
   | { readonly kind: "postponed"; readonly runAt: number; readonly pausesQueue: boolean }
   /** The error of a graceful cancellation has left the handler. */
   | { readonly kind: "canceled" }
-  | { readonly kind: "parked"; readonly pause: Pause };
+  | { readonly kind: "parked"; readonly pause: Pause }
+);
 
 export function usesAttempt(outcome: Outcome): boolean {
   return outcome.kind === "completed" || outcome.kind === "failed" || outcome.kind === "crashed";
@@ -70,7 +72,9 @@ export function leanOutcome(outcome: Outcome): Outcome {
     return fits ? outcome : { kind: "completed", result: undefined, isDropped: true };
   }
   if (outcome.kind !== "failed" && outcome.kind !== "crashed") return outcome;
-  const { name, message } = outcome.error;
+  const { name, message, step, stepAttempt = 1 } = outcome.error;
   const start = message.length > LEAN_CHARS_MAX ? `${message.slice(0, LEAN_CHARS_MAX)}…` : message;
-  return { ...outcome, error: { name, message: start } };
+  const place = step !== undefined &&
+    start.length + step.length <= LEAN_CHARS_MAX && { step, stepAttempt };
+  return { ...outcome, error: { name, message: start, ...place } };
 }

@@ -242,7 +242,10 @@ export class QueueChange {
       return this.#enqueue(id, this.#unclaim(job, 0), keys.prefix + claim.entry.from);
     const outcome = this.#isLean ? leanOutcome(whole) : whole;
     const isFinal = isFinalFailure(outcome, job.record);
-    const record = this.#unclaim(job, usesAttempt(outcome) ? 1 : 0);
+    let record = this.#unclaim(job, usesAttempt(outcome) ? 1 : 0);
+    const { lastSpan } = outcome;
+    if (lastSpan !== undefined && !this.#isLean)
+      record = changed(record, { lastSpan: outcome.kind === "completed" ? undefined : lastSpan });
     if (isCanceled) return this.#erase(id, record, afterCancel === "suspend");
     switch (outcome.kind) {
       case "canceled":
@@ -262,7 +265,8 @@ export class QueueChange {
       }
       case "failed": {
         const failedStep = isFinal ? outcome.step : record.failedStep;
-        const failed = this.#failed(record, outcome.error, { failedStep });
+        const { failedStepSince } = outcome;
+        const failed = this.#failed(record, outcome.error, { failedStep, failedStepSince });
         if (isFinal) return this.#finish(id, failed, "failed");
         // Jobs that were claimed together share a token, so their keys set them apart.
         const delayMs =

@@ -15,6 +15,8 @@
  *   dedupe/KEY                 the unfinished jobs with a `dedupe` key
  *   progress/ID                the last report of a job
  *   step/ID/…                  the job's journal; see journal-entry.ts
+ *   step/ID/_{output,source}/… the job's output; see stored-output.ts
+ *   step/ID/_running           the steps that are taking long; see worker/step-tracker.ts
  *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
  *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
  *   child/BROOD/~ID            a child whose journal outlasts it; see retained-journals.ts
@@ -130,6 +132,23 @@ export class QueueKeys {
   /** The prefix of all steps of a job, and of its children's results. */
   steps(id: string): string {
     return `${this.prefix}step/${delimited(id)}`;
+  }
+
+  /** The keys under `steps` that a later run depends on. The others are only for observers. */
+  journal(id: string): Span {
+    return { ...spanOf(this.steps(id)), start: `${this.steps(id)}a` };
+  }
+
+  output(id: string): string {
+    return `${this.steps(id)}_output/`;
+  }
+
+  outputSources(id: string): string {
+    return `${this.steps(id)}_source/`;
+  }
+
+  runningSteps(id: string): string {
+    return `${this.steps(id)}_running`;
   }
 
   /** With `name` as `KIND/NAME`, the key of a step. Without it, the prefix of all. */

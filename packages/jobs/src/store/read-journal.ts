@@ -32,6 +32,7 @@ export interface LoadedJournal {
   children: Map<string, Children>;
   readonly messages: LoadedStep[];
   cancellation: LoadedStep | undefined;
+  hasOutput?: true;
 }
 
 /** Reads what earlier runs of a job have stored, and what has been sent to it. */
@@ -44,13 +45,19 @@ export async function readJournal(store: QueueReader, job: StoredJob): Promise<L
     cancellation: undefined,
   };
   if (job.record.version !== EXTENDED) return journal;
-  const span = { start: store.keys.steps(job.id), end: spanOf(store.keys.step(job.id)).end };
+  const { keys } = store;
+  const span = {
+    prefix: keys.steps(job.id),
+    start: keys.outputSources(job.id),
+    end: spanOf(keys.step(job.id)).end,
+  };
   let hasChildren = false;
   await forEach(store, span, (path, record) => {
     const key = path.slice(path.indexOf("/") + 1);
     if (path === "cancel") journal.cancellation = loadedStep(record);
     else if (path.startsWith("log/")) journal.entries.set(key, parse(record.value));
     else if (path.startsWith("mail/")) journal.messages.push(loadedStep(record));
+    else if (path.startsWith("_")) journal.hasOutput = true;
     else {
       const step = loadedStep(record);
       journal.steps.set(key, step);
@@ -117,12 +124,15 @@ function stepIn(key: string): string {
   return key.slice(end - numberAt(key, 0), end);
 }
 
-/** Visits the keys of a span, without the prefix `span.start`. */
-async function forEach(
+/** Visits the keys of a span, without their prefix, which is `start` by default. */
+export async function forEach(
   store: QueueReader,
-  span: Span,
+  { start, end, prefix = start }: Span & { readonly prefix?: string },
   visit: (key: string, record: KeyRecord) => void,
 ): Promise<void> {
-  for await (const { entries } of store.client.pages(span, { consistency: "linearizable" }))
-    for (const record of entries) visit(textOf(record.key).slice(span.start.length), record);
+  for await (const { entries } of store.client.pages(
+    { start, end },
+    { consistency: "linearizable" },
+  ))
+    for (const record of entries) visit(textOf(record.key).slice(prefix.length), record);
 }

@@ -23,7 +23,7 @@ export async function retainJournal(family: Family, { id, record }: Departure): 
   const { store } = ofChildren;
   const { state, parent, brood, failedStep } = record;
   if (state === "completed") return;
-  if ((await store.read({ prefix: store.keys.steps(id) }, { countOnly: true })).count === 0) return;
+  if ((await store.read(store.keys.journal(id), { countOnly: true })).count === 0) return;
   const child: OpenChild = { queue: store.name, id, brood, failedStep, hasEnded: true };
   ofChildren.draft.put(store.keys.retained(id), "true");
   ofParent.draft.put(ofParent.store.keys.endedChild(parent!.brood, id), JSON.stringify(child));

@@ -114,7 +114,7 @@ export async function cancelGracefully(change: QueueChange, job: StoredJob): Pro
   await refuseOlderWorkers(store, job, "cancel");
   const key = store.keys.cancellation(id);
   if ((await change.value(key)) !== undefined) return true;
-  const journal = await store.read({ prefix: store.keys.steps(id) }, { countOnly: true });
+  const journal = await store.read(store.keys.journal(id), { countOnly: true });
   if (claim === undefined && (record.startedAt === undefined || journal.count === 0)) {
     await change.remove(job);
     return true;

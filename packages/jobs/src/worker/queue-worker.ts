@@ -493,11 +493,14 @@ export class QueueWorker<Data> implements Worker {
       if (outcome.isDropped) this.#reports.droppedResult(job.claim.job.id);
     } else if (ending === "recorded" && outcome.kind === "failed") {
       this.#stats.failed += 1;
-      void job.inContext(() => this.#reports.failure(job.error, job.attempt, job.isFinalFailure));
+      void job.inContext(() =>
+        this.#reports.failure(job.error, job.attempt, job.isFinalFailure, outcome.error),
+      );
     } else if ((ending === "lost" || ending === "unknown") && outcome.kind !== "released") {
       this.#stats.failed += 1;
       void this.#reports.failure(unrecorded(ending, job.claim.job.id), job.attempt, false);
     }
+    if (job.span !== undefined) job.endSpan(ending);
     this.#checkDrained();
   }
 

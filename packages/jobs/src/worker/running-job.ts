@@ -11,6 +11,7 @@ import {
   PermanentFailure,
 } from "../api/job-errors.js";
 import type { JobContexts } from "../api/trace-context.js";
+import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -22,12 +23,23 @@ import {
 import { isFinalFailure, type Outcome, type Pause } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Claim } from "./claims.js";
+import { type Ending, unrecorded } from "./end-attempt.js";
 import type { Handlers } from "./handlers.js";
+import { OutputWriter } from "./output/output-writer.js";
 import type { PauseMonitor } from "./pause-monitor.js";
 import { ProgressWriter } from "./progress-writer.js";
 import type { ReservePolicy } from "./reserve-policy.js";
 import { resultJson } from "./result-json.js";
-import type { AttemptPort, Notices, RunTerms, StepSettings, Write } from "./steps/attempt-port.js";
+import { StepTracker } from "./step-tracker.js";
+import type {
+  Activity,
+  AttemptPort,
+  Notices,
+  RunTerms,
+  StepFailure,
+  StepSettings,
+  Write,
+} from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import { overError, pausedError } from "./steps/call.js";
 import type { SharedWrites } from "./steps/shared-writes.js";
@@ -46,6 +58,8 @@ export interface AttemptHost<Data> {
   /** The notices that apply to all attempts of the worker. */
   notices: Notices;
   onEnded(job: RunningJob<Data>): void;
+  /** Called for each failed attempt of a step with `attempts`, except for its last. */
+  onStepFailed?(job: RunningJob<Data>, failure: StepFailure): void;
   /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
@@ -64,6 +78,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   error: unknown;
   onNotice: (() => void) | undefined;
   readonly settings: StepSettings;
+  output: OutputWriter | undefined;
+  span: JobSpan | undefined;
   #isCanceling = false;
   /** Whether the attempt itself must remove its job. */
   #isCanceled = false;
@@ -74,6 +90,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #graceTimer: Timer | undefined;
   #steps: AttemptStore | undefined;
   #progress: ProgressWriter | undefined;
+  #tracker: StepTracker | undefined;
+  #longSteps: ProgressWriter | undefined;
 
   constructor(claim: Claim, host: AttemptHost<Data>) {
     this.claim = claim;
@@ -156,6 +174,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   async run(handlers: Handlers<Data>): Promise<void> {
     const { timeoutMs } = this.claim.job.record;
     try {
+      if (isTracing()) this.span = this.inContext(() => startRunSpan(this.queue, this.claim.job));
       this.resetData();
       if (handlers.reserve !== undefined) {
         if (!(await handlers.reserve(this))) this.skip();
@@ -183,19 +202,45 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   report(json: string): void {
     if (this.outcome !== undefined) return;
-    this.#progress ??= new ProgressWriter(
-      this.clock,
-      (newest) => this.steps.saveProgress(newest),
-      (error) => {
-        // The lost lease is reported with the end of the attempt.
-        if (!this.claim.membership.lease.lost.aborted) this.#host.reports.unsavedProgress(error);
-      },
-    );
+    this.#progress ??= this.#reportsTo(this.#host.store.keys.progress(this.claim.job.id));
     this.#progress.report(json);
   }
 
+  observe(activity: Activity): void {
+    if (this.outcome !== undefined) return;
+    switch (activity.kind) {
+      case "started":
+        return this.#onStepStarted(activity);
+      case "returned":
+        return this.#tracker?.ended(activity.name, undefined);
+      case "threw":
+        return this.#tracker?.ended(activity.name, activity);
+      case "retrying":
+        return this.#host.onStepFailed?.(this, activity);
+      case "blamed":
+        this.#tracker ??= this.#newTracker();
+        this.#tracker.blamed = activity;
+        return;
+      default:
+        this.output ??= new OutputWriter(this.#host.store, this);
+        this.output.add(activity);
+    }
+  }
+
   inContext<T>(start: () => T): T {
-    return this.#host.contexts(this.claim.job.record.trace, start);
+    const { span } = this;
+    return this.#host.contexts(
+      this.claim.job.record.trace,
+      span ? () => span.activate(start) : start,
+    );
+  }
+
+  endSpan(ending: Ending): void {
+    const { kind } = this.outcome!;
+    if (ending === "lost" || ending === "unknown")
+      this.span!.fail(unrecorded(ending, this.claim.job.id));
+    else if (kind === "failed" && ending === "recorded") this.span!.fail(this.error);
+    this.span!.end(ending !== "recorded" ? ending : kind === "parked" ? "paused" : kind);
   }
 
   park(pause: Pause): void {
@@ -263,7 +308,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   /** Turns an outcome that cannot be committed into a failure. */
   failInstead(error: unknown): void {
-    this.outcome = this.#failureOf(error);
+    this.outcome = { ...this.#failureOf(error), ...(this.span && { lastSpan: this.span.link }) };
     this.error = error;
   }
 
@@ -277,6 +322,36 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       const message = `the job's data is invalid: ${describeError(cause).message}`;
       throw new PermanentFailure(message, { cause });
     }
+  }
+
+  #onStepStarted(step: Activity & { readonly kind: "started" }): void {
+    const needsSpan = this.span !== undefined && !step.isTraced && isTracing();
+    const span = needsSpan
+      ? this.inContext(() => startStepSpan(this.queue, this.claim.job.id, step))
+      : undefined;
+    this.#tracker ??= this.#newTracker();
+    this.#tracker.started(step.name, step.attempt, span);
+    if (this.#steps?.hasOutput) this.output ??= new OutputWriter(this.#host.store, this);
+    this.output?.add(step);
+  }
+
+  #newTracker(): StepTracker {
+    const { store } = this.#host;
+    return new StepTracker(store, (steps) => {
+      this.#longSteps ??= this.#reportsTo(store.keys.runningSteps(this.claim.job.id));
+      this.#longSteps.report(JSON.stringify({ token: this.token, steps }));
+    });
+  }
+
+  #reportsTo(key: string): ProgressWriter {
+    return new ProgressWriter(
+      this.clock,
+      (newest) => this.steps.saveReport(key, newest),
+      (error) => {
+        // The lost lease is reported with the end of the attempt.
+        if (!this.claim.membership.lease.lost.aborted) this.#host.reports.unsavedProgress(error);
+      },
+    );
   }
 
   #jsonOf(result: unknown): string | undefined {
@@ -307,8 +382,14 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       const runAt = store.now() + Math.ceil(thrown.delayMs);
       return { kind: "postponed", runAt, pausesQueue: thrown.pauseQueue };
     }
-    const [error, step] = [describeError(thrown), failedStepOf(thrown)];
-    const failure = { kind: "failed", error, isPermanent: isPermanent(thrown), step } as const;
+    const { since, ...place } = this.#tracker?.culprit(this.claim.job.record) ?? {};
+    const failure = {
+      kind: "failed",
+      error: { ...describeError(thrown), ...place },
+      isPermanent: isPermanent(thrown),
+      step: failedStepOf(thrown),
+      failedStepSince: since,
+    } as const;
     if (isFinalFailure(failure, this.claim.job.record)) return failure;
     return { ...failure, delayMs: reports.backoffMs(thrown, this.attempt) };
   }
@@ -320,7 +401,11 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.#timer?.cancel();
     this.#graceTimer?.cancel();
     this.#progress?.stop();
-    this.#host.onEnded(this);
+    this.#tracker?.stop();
+    this.#longSteps?.stop();
+    if (this.span !== undefined) this.outcome = { ...this.outcome, lastSpan: this.span.link };
+    if (this.output === undefined) this.#host.onEnded(this);
+    else void this.output.close().then(() => this.#host.onEnded(this));
   }
 }
 

@@ -3,6 +3,7 @@ import { isEngineError } from "@d-engine/core";
 import { checkBackoffResult } from "../api/argument-checks.js";
 import type { JobAttempt } from "../api/handler-types.js";
 import { describeError } from "../api/job-errors.js";
+import type { JobError } from "../api/job-types.js";
 import type { WorkOptions } from "../api/worker-types.js";
 import type { QueueStore } from "../store/queue-store.js";
 
@@ -26,7 +27,12 @@ export class WorkerReports<Data> {
   }
 
   /** A closing engine waits for this. Never rejects. */
-  async failure(error: unknown, job: JobAttempt<Data>, isFinal: boolean): Promise<void> {
+  async failure(
+    error: unknown,
+    job: JobAttempt<Data>,
+    isFinal: boolean,
+    { step, stepAttempt = 1 }: Partial<JobError> = {},
+  ): Promise<void> {
     const what = `job ${JSON.stringify(job.id)}`;
     const { onError } = this.#options;
     if (!onError) {
@@ -34,7 +40,10 @@ export class WorkerReports<Data> {
       return;
     }
     try {
-      await runningOn(this.#store.client, async () => await onError(error, job, { isFinal }));
+      await runningOn(
+        this.#store.client,
+        async () => await onError(error, job, { isFinal, ...(step && { step, stepAttempt }) }),
+      );
     } catch (thrown) {
       this.#warn(`onError threw for ${what}`, thrown);
     }

@@ -10,6 +10,8 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
   "d-engine/jobs": [
     "CancelOptions",
     "JobCanceledError",
+    "OutputEvent",
+    "OutputOptions",
     "PostOptions",
     "RetryOptions",
     "StepContext",

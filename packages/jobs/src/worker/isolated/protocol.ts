@@ -10,6 +10,7 @@ import type { EarlyPause } from "../../store/job-record.js";
 import type { Pause } from "../../store/outcome.js";
 import type { PausedRun } from "../pause-monitor.js";
 import type {
+  Activity,
   DoneStep,
   Notices,
   RunTerms,
@@ -38,6 +39,8 @@ export interface WorkerCalls {
   /** Applies the changes, and then reads. */
   read(tx: number, changes: TxChange[], method: TxRead, args: unknown[]): Promise<unknown>;
   progress(attempt: number, json: string): void;
+  /** The `error` of an activity is a `PackedError`. */
+  observe(attempt: number, activity: Activity): void;
   /** Returns the attempt again. The handler can change only the runner's copy of its data. */
   describe(attempt: number): Promise<JobAttempt<unknown>>;
   resume(run: PausedRun, earlyPause: EarlyPause): void;

@@ -7,7 +7,7 @@ import { HOOK_MS_MAX, hookTimeout } from "../hook-limit.js";
 import type { AttemptPort } from "../steps/attempt-port.js";
 import { type Launched, launchProcess, launchThread } from "./launch.js";
 import { LentTransaction } from "./lent-transaction.js";
-import { packError, unpackError } from "./packed-errors.js";
+import { type PackedError, packError, unpackError } from "./packed-errors.js";
 import { type Message, Peer } from "./peer.js";
 import {
   COMPLETION_WRITE,
@@ -173,6 +173,12 @@ export class Runner {
       },
       progress: (attempt, json) => {
         if (attempt === this.#attempts) this.#port?.report(json);
+      },
+      observe: (attempt, activity) => {
+        const unpacked = "error" in activity && {
+          error: unpackError(activity.error as PackedError),
+        };
+        if (attempt === this.#attempts) this.#port?.observe({ ...activity, ...unpacked });
       },
       describe: async (attempt) => this.#portOf(attempt).attempt,
       resume: (run, earlyPause) => this.#listener.onContinued(run, earlyPause),

@@ -34,6 +34,8 @@ export interface AttemptPort<Data = unknown> {
   addWrite(write: Write): void;
   /** Takes a report of progress, as JSON. */
   report(json: string): void;
+  /** Reports what the handler is doing, in order with the calls of `steps`. */
+  observe(activity: Activity): void;
   /** Ends the attempt, and delays the job until one of the waits has ended. */
   park(pause: Pause): void;
   /** Gives `attempt` a new copy of the job's data, which the handler may have changed. */
@@ -41,6 +43,45 @@ export interface AttemptPort<Data = unknown> {
   /** Wakes the job that `park` has delayed. */
   resume(earlyPause: EarlyPause): void;
   warn(message: string): void;
+}
+
+/** An event in a run of a handler. */
+export type Activity =
+  /** A step's function is called. `isTraced` says that the handler's thread has made a span for it. */
+  | {
+      readonly kind: "started";
+      readonly name: string;
+      readonly attempt: number;
+      readonly isTraced: boolean;
+    }
+  | { readonly kind: "returned"; readonly name: string }
+  | { readonly kind: "threw"; readonly name: string; readonly error: unknown }
+  /** An attempt of a step with `attempts` has failed, and another will follow. */
+  | ({ readonly kind: "retrying" } & StepFailure)
+  /** The handler is ending with the error of this step, or of none. `attempt` is set if the step counts its own. */
+  | {
+      readonly kind: "blamed";
+      readonly name: string | undefined;
+      readonly attempt?: number | undefined;
+    }
+  | Emission
+  /** The handler has moved past the values that it emitted outside of steps. */
+  | { readonly kind: "settled" };
+
+export interface StepFailure {
+  readonly step: string;
+  readonly attempt: number;
+  readonly attemptsMax: number;
+  readonly error: unknown;
+}
+
+/** A call of `emit`. It has neither `step` nor `place` if its origin is unknown. */
+export interface Emission {
+  readonly kind: "emitted";
+  readonly json: string;
+  readonly step?: string;
+  /** Outside of steps: the outcome before it, whether that is new, and the number of values since. */
+  readonly place?: { readonly after: string; readonly isFresh: boolean; readonly index: number };
 }
 
 export type StepSettings = {

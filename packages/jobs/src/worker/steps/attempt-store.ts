@@ -4,6 +4,7 @@ import type { Transaction } from "@d-engine/coordination";
 import { retryBackoff } from "@d-engine/coordination/internal";
 import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
+import { isTracing, traceSend } from "../../api/trace-spans.js";
 import { unchanged } from "../../core/exchanges.js";
 import { addChildren, type NewChildren } from "../../store/add-children.js";
 import { batchesOf } from "../../store/job-adder.js";
@@ -17,6 +18,7 @@ import {
 import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
 import { hasOlderWorkers } from "../../store/older-workers.js";
 import type { OpenWait } from "../../store/outcome.js";
+import type { PreparedJob } from "../../store/prepare-job.js";
 import type { QueueChange } from "../../store/queue-change.js";
 import { RELATIVE_KEYS } from "../../store/queue-keys.js";
 import type { QueueStore } from "../../store/queue-store.js";
@@ -27,9 +29,11 @@ import {
   readJournal,
 } from "../../store/read-journal.js";
 import { pauseUntil } from "../../store/repairs.js";
+import { type OutputState, readOutputState } from "../../store/stored-output.js";
 import { cancelGracefully } from "../../store/waits.js";
 import type { Claim } from "../claims.js";
 import { withinHookLimit } from "../hook-limit.js";
+import type { OutputBatch } from "../output/output-log.js";
 import { ifFull, type ReservePolicy } from "../reserve-policy.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
 import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
@@ -43,6 +47,8 @@ export interface StoringAttempt {
   readonly isOver: boolean;
   readonly sharedWrites: SharedWrites;
   readonly reserve: ReservePolicy;
+  readonly output: { flush(): Promise<void> } | undefined;
+  inContext<T>(start: () => T): T;
   /** Called with the store's refusal when a write has to wait for free space. */
   onFull(error: unknown): void;
   /** Called with the job's active entry, or without one if the attempt no longer holds the job. */
@@ -64,6 +70,8 @@ const leanEntryChars = 3_000;
 
 /** Writes for a running attempt. Each commit checks that the attempt still holds its job. */
 export class AttemptStore implements StepStore {
+  /** Whether `load` has found that an earlier run has emitted values. */
+  hasOutput = false;
   readonly #store: QueueStore;
   readonly #attempt: StoringAttempt;
   #addsChildren = false;
@@ -80,8 +88,10 @@ export class AttemptStore implements StepStore {
     return this.#job.record.version === EXTENDED && !this.#addsChildren;
   }
 
-  load(): Promise<LoadedJournal> {
-    return this.#persist(() => readJournal(this.#store, this.#job));
+  async load(): Promise<LoadedJournal> {
+    const journal = await this.#persist(() => readJournal(this.#store, this.#job));
+    if (journal.hasOutput) this.hasOutput = true;
+    return journal;
   }
 
   save({ name, value }: DoneStep, write: Write | undefined): Promise<void> {
@@ -89,6 +99,8 @@ export class AttemptStore implements StepStore {
     const isLean = write === undefined && value.length <= leanStepChars;
     return this.#persist(
       async (progress) => {
+        // A stored step never runs again, so its values must be stored first (rule: output-once).
+        if (this.#attempt.output !== undefined) await this.#attempt.output.flush();
         if (write === undefined && (await this.#putAtOnce([[key, value]]))) return;
         await this.#change(isLean ? "lean" : "large", async (change, _, tx) => {
           // An earlier try may have committed without a response.
@@ -103,22 +115,37 @@ export class AttemptStore implements StepStore {
     );
   }
 
-  /** Tries once. */
-  async saveProgress(json: string): Promise<void> {
-    const key = this.#store.keys.progress(this.#job.id);
-    if (await this.#putAtOnce([[key, json]])) return;
-    await this.#change("optional", async ({ draft }) => draft.put(key, json));
+  /** Stores a key that only observers read, such as the job's progress. Tries once. */
+  async saveReport(key: string, json: string): Promise<void> {
+    await this.#set([[key, json]], "optional");
+  }
+
+  async loadOutput(): Promise<OutputState> {
+    const { id, record } = this.#job;
+    if (record.version !== EXTENDED) return { bytes: 0, sources: new Map() };
+    return await this.#persist(() => readOutputState(this.#store, id), "the output", {
+      outlasts: true,
+    });
+  }
+
+  /** In a full store, it rejects, unless the batch `isLean` because it has no values. */
+  async saveOutput({ chunk, sources }: OutputBatch, isLean: boolean): Promise<void> {
+    const { keys } = this.#store;
+    const { id } = this.#job;
+    const writes = sources.map(([name, value]): KeyWrite => [keys.outputSources(id) + name, value]);
+    if (chunk !== undefined) writes.push([keys.output(id) + chunk.cursor, chunk.value]);
+    if (writes.length === 0) return;
+    const save = () => this.#set(writes, isLean ? "lean" : "optional");
+    await this.#persist(save, "the output", { outlasts: true, isOptional: !isLean });
   }
 
   write(entries: readonly EntryWrite[]): Promise<void> {
     const { keys } = this.#store;
     const all = entries.map(([key, value]): KeyWrite => [keys.entry(this.#job.id, key), value]);
     return this.#inParts(partsOf(all), "the job's journal", async (writes) => {
-      if (await this.#putAtOnce(writes)) return;
+      if (this.#attempt.output !== undefined) await this.#attempt.output.flush();
       const isLean = writes.every(([, value = ""]) => value.length <= leanEntryChars);
-      await this.#change(isLean ? "lean" : "large", async ({ draft }) => {
-        for (const [key, value] of writes) draft.set(key, value);
-      });
+      await this.#set(writes, isLean ? "lean" : "large");
     });
   }
 
@@ -134,7 +161,20 @@ export class AttemptStore implements StepStore {
     return await this.#persist(() => readNews(this.#store, this.#job, request));
   }
 
-  async addChildren({ jobs: all, ...step }: NewChildren): Promise<number> {
+  addChildren(children: NewChildren): Promise<number> {
+    if (!isTracing() || children.jobs.length === 0) return this.#addChildren(children);
+    const jobs = children.jobs.map(({ job }) => job);
+    const add = (stamped: readonly PreparedJob[]) =>
+      this.#addChildren({
+        ...children,
+        jobs: children.jobs.map(({ index }, at) => ({ index, job: stamped[at]! })),
+      });
+    return this.#attempt.inContext(() =>
+      traceSend(children.queue, jobs, add, jobs[0]!.record.trace),
+    );
+  }
+
+  async #addChildren({ jobs: all, ...step }: NewChildren): Promise<number> {
     const batches = batchesOf(all, ({ job }) => [job]);
     const parts = step.areRetried ? batches.flatMap(partsOf) : batches;
     let left = all.length;
@@ -196,6 +236,13 @@ export class AttemptStore implements StepStore {
         parts.unshift(part.slice(0, part.length >> 1), part.slice(part.length >> 1));
       }
     }
+  }
+
+  async #set(writes: readonly KeyWrite[], weight: Weight): Promise<void> {
+    if (await this.#putAtOnce(writes)) return;
+    await this.#change(weight, async ({ draft }) => {
+      for (const [key, value] of writes) draft.set(key, value);
+    });
   }
 
   /** Writes keys of the job in one round trip. Resolves to false if that takes `#change`. */
@@ -287,15 +334,16 @@ export class AttemptStore implements StepStore {
     return result;
   }
 
-  /** `what` names the values that the store may refuse. */
+  /** `what` names the values that the store may refuse. With `outlasts`, it continues once the outcome is known. */
   async #persist<T>(
     work: (progress: { isInWrites: boolean }) => Promise<T>,
     what = "a wait",
+    terms?: { readonly outlasts: true; readonly isOptional?: boolean },
   ): Promise<T> {
     const attempt = this.#attempt;
     const { lost } = attempt.claim.membership.lease;
     let backoff: Backoff | undefined;
-    for (let failedWrites = 0; !attempt.isOver && !lost.aborted; ) {
+    for (let failedWrites = 0; (terms?.outlasts || !attempt.isOver) && !lost.aborted; ) {
       const progress = { isInWrites: false };
       try {
         return await work(progress);
@@ -305,6 +353,7 @@ export class AttemptStore implements StepStore {
         // Reading many results may take longer than the history lasts.
         const isPassing = isWorthRetrying(error, progress) || isEngineError(error, "COMPACTED");
         if (hasTriedEnough || !isPassing) throw refusalOf(error, what);
+        if (isFull(error) && terms?.isOptional) throw error;
         if (isFull(error)) attempt.onFull(error);
         backoff ??= retryBackoff(this.#store.clock);
         await sleep(this.#store.clock, backoff.nextMs(), { signal: lost }).catch(() => undefined);

@@ -5,6 +5,7 @@ import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { Call, type Ended, overError, refusing } from "./call.js";
 import { delaysCancellation } from "./cancellation.js";
+import type { Emitter } from "./emitter.js";
 import { Journal } from "./journal.js";
 import { OpenWaits, type Wait } from "./open-waits.js";
 import { Pauser } from "./pauser.js";
@@ -12,7 +13,7 @@ import { ReplayCheck } from "./replay-check.js";
 import { ReplayOrder } from "./replay-order.js";
 import { reviewEnd } from "./review-end.js";
 import { Scheduler } from "./scheduler.js";
-import { WorkingSteps } from "./working-steps.js";
+import { type StepAttempt, WorkingSteps } from "./working-steps.js";
 
 /** What a run leaves to the next, if the handler starts again within an attempt. */
 export interface RunMemory {
@@ -32,6 +33,9 @@ export interface RunSetup {
   /** When the handler was called, and whether that call has yet to return its promise. */
   readonly startedMs: number;
   readonly isStarting: boolean;
+  /** Set once the handler has emitted a value. */
+  readonly emitter: Emitter | undefined;
+  emit(value: unknown, step: StepAttempt): void;
   /** One of these is called, unless the job pauses. */
   finish(outcome: Ended): void;
   restart(memory: RunMemory): void;
@@ -69,6 +73,8 @@ export class HandlerRun {
   /** The calls whose outcome, and whose failure, the handler has got last. */
   lastDelivered: Call | undefined;
   lastFailed: Call | undefined;
+  /** Like `lastDelivered`, but an offer counts too. */
+  lastGiven: Call | undefined;
   /** Whether the handler has got the failure of children, or of a step with `attempts`. */
   hasFinalFailure = false;
   /** Whether the run has done more than replay since it loaded the journal. */
@@ -109,6 +115,14 @@ export class HandlerRun {
     return ![...this.open].some(delaysCancellation);
   }
 
+  get isReacting(): boolean {
+    return this.#isReacting;
+  }
+
+  emit(value: unknown, step: StepAttempt): void {
+    this.#setup.emit(value, step);
+  }
+
   now(): number {
     return Math.floor(dateMsOf(this.port.clock));
   }
@@ -116,6 +130,7 @@ export class HandlerRun {
   /** Starts a call of the handler. `reach` must end in `replay`, `record`, `settle` or `wait`. */
   begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
     if (this.#onTaken !== undefined) this.#acceptOffer();
+    this.#setup.emitter?.settle();
     const enclosure = this.task.enclosingFrame(this.working.count > 0);
     const call = new Call(
       kind,
@@ -224,7 +239,8 @@ export class HandlerRun {
   deliver(call: Call): void {
     this.order.onDelivered(call);
     this.check?.onDelivered();
-    this.lastDelivered = call;
+    this.#setup.emitter?.settle();
+    this.lastDelivered = this.lastGiven = call;
     // The handler undoes its work after a cancellation too.
     if (call.entry.threw !== undefined) this.#followsFailure = true;
     if (call.entry.threw === "failure") {
@@ -244,6 +260,8 @@ export class HandlerRun {
   /** Resolves a call on trial. If the handler makes another call or ends, `onTaken` must deliver it. */
   offer(call: Call, value: unknown, onTaken: () => void): void {
     this.#onTaken = onTaken;
+    this.#setup.emitter?.settle();
+    this.lastGiven = call;
     this.#isReacting = true;
     this.pauser.onActivity();
     call.promise.fulfill(value);
@@ -290,6 +308,7 @@ export class HandlerRun {
 
   leave(state: "ended" | "abandoned"): void {
     this.state = state;
+    if (state === "abandoned") this.#setup.emitter?.settle();
     this.#onTaken = undefined;
     this.waits?.close();
     this.pauser.onActivity();

@@ -26,7 +26,16 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
     (hasThrown && clearEscapedFailures(run, outcome.error, isPrompt));
   const error = hasThrown && !startsAgain ? undefined : run.check?.checkEnd(run.order.missing);
   if (error !== undefined) return { error };
+  if (hasThrown && !startsAgain) blame(run, outcome.error, isPrompt);
   return startsAgain ? { ...run.memory, check: undefined } : outcome;
+}
+
+/** Names the step whose error the handler has thrown, or has just replaced with its own. */
+function blame(run: HandlerRun, thrown: unknown, isPrompt: boolean): void {
+  const replaced = isPrompt && run.lastDelivered === run.lastFailed ? run.lastFailed : undefined;
+  const name = failedStepOf(thrown) ?? (escapedIn(run, thrown, isPrompt)[0] ?? replaced)?.name;
+  const entry = name === undefined ? undefined : run.journal.loaded.entries.get(`step/${name}`);
+  run.port.observe({ kind: "blamed", name, attempt: entry?.failures });
 }
 
 /** After the failure of children, `retry` refuses only if a later step has `attempts`. */

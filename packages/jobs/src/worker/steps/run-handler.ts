@@ -15,9 +15,12 @@ import { storableJson } from "../../store/prepare-job.js";
 import type { AttemptPort, Write } from "./attempt-port.js";
 import type { Call, Ended } from "./call.js";
 import { reachChildren } from "./children.js";
+import { Emitter } from "./emitter.js";
 import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.js";
-import { reachStep, type StepArguments } from "./run-step.js";
+import type { StepArguments } from "./perform-step.js";
+import { reachStep } from "./run-step.js";
 import { reachWait } from "./wait-calls.js";
+import type { StepAttempt } from "./working-steps.js";
 
 const progressBytesMax = 4_096;
 
@@ -44,6 +47,7 @@ class Invocation<Data> implements RunSetup {
   readonly startedMs: number;
   readonly #settle: Settle;
   isStarting = true;
+  emitter: Emitter | undefined;
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
   #isReplaced = false;
@@ -95,6 +99,11 @@ class Invocation<Data> implements RunSetup {
     return run.begin(kind, name, (call) => reach(run, call, given));
   }
 
+  emit(value: unknown, step?: StepAttempt): void {
+    this.emitter ??= new Emitter(this.port);
+    this.emitter.emit(value, this.#run, step);
+  }
+
   addWrite(write: Write): void {
     // A stored step is skipped, and so is any such call inside it.
     const working = this.#run?.working;
@@ -141,6 +150,7 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
     progress(value) {
       port.report(storableJson(value ?? null, "progress: the value", progressBytesMax));
     },
+    emit: (value) => run.emit(value),
     step: (name: string, work: unknown, options?: unknown) =>
       run.begin("step", name, reachStep, { work, options } as StepArguments),
     sleep: (name, delayMs) =>

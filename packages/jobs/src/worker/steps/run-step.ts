@@ -1,25 +1,14 @@
-import { LazySignal } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
 import { checkStep } from "../../api/argument-checks.js";
-import type { StepContext, StepOptions } from "../../api/handler-types.js";
+import type { StepOptions } from "../../api/handler-types.js";
 import { describeError, isPermanent, isRetryLater, StepFailedError } from "../../api/job-errors.js";
 import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.js";
 import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
-import { LazyStepContext } from "./step-context.js";
+import { perform, type StepArguments } from "./perform-step.js";
 import { replayError, replayWatchedError, storeError } from "./stored-error.js";
 import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
-
-/** The arguments of `step`. */
-export interface StepArguments {
-  readonly work: (context: StepContext) => unknown;
-  readonly options: StepOptions<unknown> | undefined;
-}
-
-/** Matches the source of a function whose first parameter has a default other than `{}`. */
-const firstHasDefault = /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/;
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Promise<void> | void {
@@ -60,8 +49,10 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
       // The step has not failed by itself if the attempt is over.
       if (run.port.signal.aborted || run.port.isOver) throw error;
       // The work is done but its result is invalid. The handler must not take that for a failure.
-      if (hasReturned && call.entry.order === undefined && attempts !== undefined)
+      if (hasReturned && call.entry.order === undefined && attempts !== undefined) {
+        run.port.observe({ kind: "blamed", name: call.name });
         return run.fail(error);
+      }
       run.withdraw(call);
       // The cancellation has aborted its signal, and will take the place of this error.
       if (run.isCanceling && !call.entry.within) continue;
@@ -70,39 +61,6 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
         return run.record(call, { threw: "failure" }, finalFailure(call));
     }
   }
-}
-
-/** Calls the step's function once. */
-function perform(run: HandlerRun, call: Call, step: StepArguments): Promise<unknown> {
-  const { port } = run;
-  const timeoutMs = step.options?.timeoutMs ?? port.settings.stepDefaults?.timeoutMs;
-  const own = new LazySignal();
-  const context = hasDefaultArgument(step) ? undefined! : contextOf(run, call, step, own);
-  call.signal = own;
-  run.isStale = true;
-  const working = run.working.run(call, step.work, context);
-  if (!timeoutMs) return working;
-  return new Promise((resolve, reject) => {
-    const timer = port.clock.setTimer(timeoutMs, () => {
-      const message = `step ${JSON.stringify(call.name)} did not finish in ${timeoutMs} ms`;
-      const error = new EngineError("WAIT_TIMEOUT", message);
-      reject(error);
-      own.abort(() => error);
-    });
-    working.finally(() => timer.cancel()).then(resolve, reject);
-  });
-}
-
-/** 0.4.0 passed no argument, so a function like `(limit = 10) => …` must still get its default. */
-function hasDefaultArgument({ work }: StepArguments): boolean {
-  return work.length === 0 && firstHasDefault.test(Function.prototype.toString.call(work));
-}
-
-function contextOf(run: HandlerRun, call: Call, step: StepArguments, own: LazySignal): StepContext {
-  const { port, journal } = run;
-  const hasAttempts = step.options?.attempts ?? port.settings.stepDefaults?.attempts;
-  const first = hasAttempts ? 1 : port.attempt.attempt + journal.failedUses(call.name);
-  return new LazyStepContext(port, call, first + (call.entry.failures ?? 0), own);
 }
 
 async function save(run: HandlerRun, call: Call, step: StepArguments, returned: unknown) {
@@ -169,6 +127,13 @@ async function planRetry(
     const failures = (call.entry.failures ?? 0) + 1;
     call.update({ failures, error: storeError(thrown), until: undefined });
     if (failures >= options.attempts || isPermanent(thrown)) return false;
+    port.observe({
+      kind: "retrying",
+      step: call.name,
+      attempt: failures,
+      attemptsMax: options.attempts,
+      error: thrown,
+    });
     const backoff = options.backoff ?? port.settings.stepDefaults?.backoff ?? port.terms.backoff;
     const delayMs = retryDelayMs(backoff, failures, port.attempt.id + call.name);
     call.update({ until: run.now() + Math.ceil(delayMs) });

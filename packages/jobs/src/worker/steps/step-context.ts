@@ -3,12 +3,15 @@ import type { LazySignal } from "@d-engine/coordination/internal";
 import type { StepContext } from "../../api/handler-types.js";
 import type { AttemptPort } from "./attempt-port.js";
 import type { Call } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import type { StepAttempt } from "./working-steps.js";
 
 /** The argument of a step's function. Its key and signal are made on first use. */
 export class LazyStepContext implements StepContext {
   declare readonly idempotencyKey: string;
   declare readonly signal: AbortSignal;
   readonly attempt: number;
+  declare readonly emit: (value: unknown) => void;
   readonly #port: AttemptPort;
   readonly #call: Call;
   readonly #own: LazySignal;
@@ -31,10 +34,11 @@ export class LazyStepContext implements StepContext {
     },
   };
 
-  constructor(port: AttemptPort, call: Call, attempt: number, own: LazySignal) {
-    this.attempt = attempt;
-    this.#port = port;
-    this.#call = call;
+  constructor(run: HandlerRun, attempt: StepAttempt, own: LazySignal) {
+    this.attempt = attempt.number;
+    this.emit = (value) => run.emit(value, attempt);
+    this.#port = run.port;
+    this.#call = attempt.call;
     this.#own = own;
     // Own properties survive a spread. Getters in an object literal would slow the garbage collector.
     Object.defineProperty(this, "idempotencyKey", LazyStepContext.idempotencyKey);

@@ -6,6 +6,7 @@ import type { EarlyPause } from "../../../store/job-record.js";
 import type { Pause } from "../../../store/outcome.js";
 import { resultJson } from "../../result-json.js";
 import type {
+  Activity,
   AttemptPort,
   DoneStep,
   Notices,
@@ -16,6 +17,7 @@ import type {
 } from "../../steps/attempt-port.js";
 import { pausedError } from "../../steps/call.js";
 import { runHandler } from "../../steps/run-handler.js";
+import { packError } from "../packed-errors.js";
 import type { Peer } from "../peer.js";
 import {
   type AttemptStart,
@@ -130,6 +132,11 @@ export class RemoteAttempt implements AttemptPort {
 
   report(json: string): void {
     if (!this.isOver) this.#progress.report(json);
+  }
+
+  observe(activity: Activity): void {
+    const packed = "error" in activity && { error: packError(activity.error) };
+    if (!this.isOver) this.#peer.notify("observe", this.#number, { ...activity, ...packed });
   }
 
   park(pause: Pause): void {

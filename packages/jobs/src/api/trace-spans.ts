@@ -1,0 +1,171 @@
+/*
+ * The spans of jobs, after OpenTelemetry's conventions for messaging. A job stores the context of its
+ * `send` span. Each run is a child of that span, and links to it and to the run before. No span stays open
+ * while a job waits, because the process that began it may be gone by then.
+ */
+import { type ClaimedJob, changed } from "../store/job-record.js";
+import type { PreparedJob } from "../store/prepare-job.js";
+import { describeError, isCancellation, isRetryLater } from "./job-errors.js";
+import {
+  type Context,
+  contextOf,
+  currentTrace,
+  registered,
+  type TraceCarrier,
+} from "./trace-context.js";
+
+type Attributes = Readonly<Record<string, string | number | undefined>>;
+
+interface SpanContext {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly traceFlags: number;
+}
+
+interface Span {
+  spanContext(): SpanContext;
+  setAttribute(name: string, value: string): void;
+  setStatus(status: { code: number; message: string }): void;
+  recordException(error: object): void;
+  end(): void;
+}
+
+interface SpanOptions {
+  readonly kind: number;
+  readonly attributes: Attributes;
+  readonly links?: readonly { readonly context: SpanContext }[];
+  readonly root?: boolean;
+}
+
+interface Tracer {
+  startSpan(name: string, options: SpanOptions, parent: Context | undefined): Span;
+}
+
+const kinds = { internal: 0, producer: 3, consumer: 4 };
+const errorStatus = 2;
+const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
+
+/** Whether the program has registered a tracer provider. The rest of this module needs one. */
+export function isTracing(): boolean {
+  return registered().trace !== undefined;
+}
+
+export class JobSpan {
+  readonly #span: Span;
+  readonly #context: Context | undefined;
+
+  constructor(name: string, options: SpanOptions, carrier?: TraceCarrier) {
+    const parent = contextOf(carrier);
+    const tracer = registered().trace!.getTracer("d-engine") as Tracer;
+    this.#span = tracer.startSpan(name, options, parent);
+    this.#context = parent?.setValue(spanKey, this.#span);
+  }
+
+  /** The text from which a later run links to this span. */
+  get link(): string {
+    const { traceId, spanId, traceFlags } = this.#span.spanContext();
+    return `${traceId}-${spanId}-${traceFlags}`;
+  }
+
+  /** Calls `work` with this as the active span. */
+  activate<T>(work: () => T): T {
+    const { context } = registered();
+    return context && this.#context ? context.with(this.#context, work) : work();
+  }
+
+  /** Like `activate`, and ends the span when `work` has settled. */
+  async around<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await this.activate(work);
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    } finally {
+      this.end();
+    }
+  }
+
+  setJobId(id: string): void {
+    this.#span.setAttribute("messaging.message.id", id);
+  }
+
+  fail(thrown: unknown): void {
+    if (isRetryLater(thrown) || isCancellation(thrown)) return;
+    const error = describeError(thrown);
+    this.#span.recordException(error);
+    this.#span.setAttribute("error.type", error.name);
+    this.#span.setStatus({ code: errorStatus, message: error.message });
+  }
+
+  end(outcome?: string): void {
+    if (outcome !== undefined) this.#span.setAttribute("messaging.d_engine.outcome", outcome);
+    this.#span.end();
+  }
+}
+
+function messaging(queue: string, operation: "send" | "process"): Attributes {
+  return {
+    "messaging.system": "d_engine",
+    "messaging.destination.name": queue,
+    "messaging.operation.name": operation,
+    "messaging.operation.type": operation,
+  };
+}
+
+/** Calls `add` in a new span, with copies of the jobs that carry its context. */
+export function traceSend<T>(
+  queue: string,
+  jobs: readonly PreparedJob[],
+  add: (stamped: readonly PreparedJob[], span: JobSpan) => Promise<T>,
+  parent?: TraceCarrier,
+): Promise<T> {
+  const attributes = {
+    ...messaging(queue, "send"),
+    ...(jobs.length > 1 && { "messaging.batch.message_count": jobs.length }),
+  };
+  const span = new JobSpan(`send ${queue}`, { kind: kinds.producer, attributes }, parent);
+  return span.around(() => {
+    const fields = { trace: currentTrace() };
+    return add(
+      jobs.map((job) => ({ ...job, record: changed(job.record, fields) })),
+      span,
+    );
+  });
+}
+
+/** Must be called in the job's context. */
+export function startRunSpan(queue: string, { id, record }: ClaimedJob): JobSpan {
+  // The span in which the worker was started has nothing to do with the job.
+  const sender = record.trace && (contextOf(undefined)?.getValue(spanKey) as Span | undefined);
+  const links = sender ? [{ context: sender.spanContext() }] : [];
+  if (record.lastSpan !== undefined) {
+    const [traceId, spanId, flags] = record.lastSpan.split("-");
+    links.push({ context: { traceId: traceId!, spanId: spanId!, traceFlags: Number(flags) } });
+  }
+  const attributes = {
+    ...messaging(queue, "process"),
+    "messaging.message.id": id,
+    "messaging.message.body.size": record.bytes,
+    "messaging.d_engine.attempt": record.attempts + 1,
+  };
+  return new JobSpan(`process ${queue}`, {
+    kind: kinds.consumer,
+    attributes,
+    links,
+    root: !sender,
+  });
+}
+
+export function startStepSpan(
+  queue: string,
+  id: string,
+  step: { readonly name: string; readonly attempt: number },
+): JobSpan {
+  const attributes = {
+    "messaging.destination.name": queue,
+    "messaging.message.id": id,
+    "messaging.d_engine.step": step.name,
+    "messaging.d_engine.attempt": step.attempt,
+  };
+  return new JobSpan(`step ${step.name}`, { kind: kinds.internal, attributes });
+}

@@ -1,0 +1,137 @@
+import type { KeySelection, Watch } from "@d-engine/client";
+import { scopeOf, WaitBounds } from "@d-engine/coordination/internal";
+import { abortable, EngineError, isEngineError } from "@d-engine/core";
+import { type JobRecord, parseRecord } from "./job-record.js";
+import type { QueueStore } from "./queue-store.js";
+
+interface Watched {
+  readonly id: string;
+  /** The keys to watch beside the job's record. */
+  readonly others: readonly KeySelection[];
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Yields the items of `read`, which may wait for changes to a job. `return` also ends a pending `next`. */
+export function watchJob<Item>(
+  store: QueueStore,
+  watched: Watched,
+  read: (changes: JobWatch, signal: AbortSignal) => AsyncGenerator<Item, void>,
+): AsyncIterableIterator<Item> {
+  const left = new AbortController();
+  const items = (async function* () {
+    const bounds = new WaitBounds(
+      store.clock,
+      { signal: watched.signal },
+      "",
+      scopeOf(store.client),
+    );
+    left.signal.addEventListener("abort", () => bounds.end(left.signal.reason));
+    const { signal } = bounds;
+    const changes = new JobWatch(store, watched, bounds);
+    const release = (): void => {
+      changes.close();
+      bounds.release();
+    };
+    // A reader that has stopped calling `next` would never reach the `finally`.
+    signal.addEventListener("abort", release);
+    try {
+      yield* read(changes, signal);
+    } catch (error) {
+      if (!left.signal.aborted) throw signal.aborted ? signal.reason : error;
+    } finally {
+      release();
+    }
+  })();
+  return {
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+    next: () => items.next(),
+    return: () => {
+      left.abort();
+      return items.return(undefined);
+    },
+  };
+}
+
+/** Notices that any of a job's keys has changed. */
+class JobWatch {
+  /** The record with which the job has finished, or the fact that it is gone. */
+  end: JobRecord | "removed" | undefined;
+  readonly #store: QueueStore;
+  readonly #closing = new AbortController();
+  readonly #watched: Watched;
+  readonly #bounds: WaitBounds;
+  #ready: Promise<unknown> | undefined;
+  #isChanged = true;
+  #onChange: (() => void) | undefined;
+
+  constructor(store: QueueStore, watched: Watched, bounds: WaitBounds) {
+    this.#store = store;
+    this.#watched = watched;
+    this.#bounds = bounds;
+  }
+
+  /** Resolves once the job may have changed since the last call. The first call starts the watches. */
+  next(): Promise<void> {
+    return abortable(this.#next(), this.#bounds.signal);
+  }
+
+  #start(): Promise<unknown> {
+    const { id, others } = this.#watched;
+    const watches = [this.#store.keys.job(id), ...others].map((key, at) => {
+      const watch = this.#watch(key);
+      this.#follow(key, watch, at === 0).catch((error: unknown) => {
+        if (!this.#closing.signal.aborted) this.#bounds.end(error);
+      });
+      return watch;
+    });
+    return Promise.all(watches.map((watch) => watch.ready()));
+  }
+
+  async #next(): Promise<void> {
+    this.#ready ??= this.#start();
+    await this.#ready;
+    if (!this.#isChanged) {
+      await new Promise<void>((resolve) => {
+        this.#onChange = resolve;
+      });
+    }
+    this.#isChanged = false;
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #watch(key: KeySelection): Watch {
+    return this.#store.client.watch(key, { signal: this.#closing.signal });
+  }
+
+  async #follow(key: KeySelection, first: Watch, isRecord: boolean): Promise<never> {
+    for (let watch = first; ; ) {
+      try {
+        for await (const { events } of watch) {
+          for (const event of isRecord ? events : []) {
+            const record = event.kind === "put" ? parseRecord(event.record.value) : "removed";
+            if (record === "removed") this.end ??= record;
+            else this.end = record.finishedAt === undefined ? undefined : record;
+          }
+          this.#notify();
+        }
+        throw new EngineError("CLOSED", "the client was closed before the job finished");
+      } catch (error) {
+        if (!isEngineError(error, "COMPACTED")) throw error;
+      }
+      watch = this.#watch(key);
+      await watch.ready();
+      if (isRecord && (await this.#store.read(key)).count === 0) this.end ??= "removed";
+      this.#notify();
+    }
+  }
+
+  #notify(): void {
+    this.#isChanged = true;
+    this.#onChange?.();
+  }
+}

@@ -1,0 +1,123 @@
+import { isFull } from "@d-engine/client/internal";
+import { isEngineError, type Timer } from "@d-engine/core";
+import { describeError } from "../../api/job-errors.js";
+import type { QueueStore } from "../../store/queue-store.js";
+import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.js";
+import type { AttemptStore } from "../steps/attempt-store.js";
+import { type OutputActivity, OutputLog } from "./output-log.js";
+
+/** The least time between two writes, unless a step or the attempt ends. */
+const intervalMs = 50;
+const batchMax = { chars: 65_536, sources: 16 };
+
+interface WritingAttempt {
+  readonly token: number;
+  readonly steps: AttemptStore;
+  warn(message: string): void;
+}
+
+interface Pending {
+  readonly activity: OutputActivity;
+  readonly at: number;
+}
+
+/** Stores the output of one attempt in order, with one write at a time. `Emitter` limits the backlog. */
+export class OutputWriter {
+  readonly #store: QueueStore;
+  readonly #attempt: WritingAttempt;
+  #log: OutputLog | undefined;
+  #pending: Pending[] = [];
+  #written: Promise<void> = Promise.resolve();
+  #timer: Timer | undefined;
+  #charsMax = batchMax.chars;
+  #isStopped = false;
+
+  constructor(store: QueueStore, attempt: WritingAttempt) {
+    this.#store = store;
+    this.#attempt = attempt;
+  }
+
+  add(activity: OutputActivity): void {
+    if (this.#isStopped) return;
+    this.#pending.push({ activity, at: this.#store.now() });
+    this.#timer ??= this.#store.clock.setTimer(0, () => void this.#tick());
+  }
+
+  /** Resolves once all values so far are stored or dropped, or the job is lost. Never rejects. */
+  flush(): Promise<void> {
+    if (this.#pending.length > 0) this.#written = this.#written.then(() => this.#writePending());
+    return this.#written;
+  }
+
+  close(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    return this.flush();
+  }
+
+  async #tick(): Promise<void> {
+    if (this.#pending.length === 0) {
+      this.#timer = undefined;
+      return;
+    }
+    await this.flush();
+    if (!this.#isStopped)
+      this.#timer = this.#store.clock.setTimer(intervalMs, () => void this.#tick());
+  }
+
+  async #writePending(): Promise<void> {
+    const { token, steps } = this.#attempt;
+    const pending = this.#pending.splice(0);
+    if (pending.length === 0) return;
+    try {
+      this.#log ??= new OutputLog(token, await steps.loadOutput());
+      for (let at = 0; at < pending.length && !this.#log.isAtLimit; )
+        at = await this.#write(pending, at, false);
+      if (this.#log.isAtLimit)
+        this.#stop(
+          `its output has reached ${OUTPUT_BYTES_MAX} bytes, so later values are dropped; emit less, or continue in a new job`,
+        );
+    } catch (error) {
+      // The loss of the job is reported with the end of the attempt.
+      const isLost = isEngineError(error, "LOCK_LOST") || isEngineError(error, "CLOSED");
+      this.#stop(
+        isLost ? undefined : `its output cannot be stored: ${describeError(error).message}`,
+      );
+    }
+  }
+
+  /** Stores one batch, and resolves to the index after it. */
+  async #write(pending: readonly Pending[], from: number, isRefused: boolean): Promise<number> {
+    const log = this.#log!.fork();
+    let [to, chars] = [from, 0];
+    for (; to < pending.length && log.changedSources < batchMax.sources; to++) {
+      const { activity, at } = pending[to]!;
+      const more = OUTPUT_EVENT_BYTES + (activity.kind === "emitted" ? activity.json.length : 0);
+      if (to > from && chars + more > this.#charsMax) break;
+      chars += more;
+      log.add(activity, at, isRefused);
+    }
+    try {
+      await this.#attempt.steps.saveOutput(log.batch(), isRefused);
+      this.#log = log;
+      return to;
+    } catch (error) {
+      // The store may be configured for smaller values.
+      const isTooLarge = isEngineError(error, "INVALID_REQUEST");
+      if (isTooLarge && to > from + 1) {
+        this.#charsMax = chars / 2;
+        return from;
+      }
+      if (isRefused || !(isTooLarge || isFull(error))) throw error;
+      const why = isTooLarge ? "a value exceeds the store's valueBytesMax" : "the store is full";
+      this.#attempt.warn(`part of its output was dropped, because ${why}`);
+      return await this.#write(pending, from, true);
+    }
+  }
+
+  #stop(warning: string | undefined): void {
+    this.#isStopped = true;
+    this.#pending = [];
+    if (warning !== undefined) this.#attempt.warn(warning);
+  }
+}

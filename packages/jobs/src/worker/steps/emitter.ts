@@ -1,0 +1,81 @@
+import { storableJson } from "../../store/prepare-job.js";
+import {
+  OUTPUT_BYTES_MAX,
+  OUTPUT_EVENT_BYTES,
+  OUTPUT_VALUE_BYTES_MAX,
+} from "../../store/stored-output.js";
+import type { AttemptPort, Emission } from "./attempt-port.js";
+import type { Call } from "./call.js";
+import type { HandlerRun } from "./handler-run.js";
+import type { StepAttempt } from "./working-steps.js";
+
+/** Finds out which code has emitted a value, in one call of a handler. `OutputLog` decides what to store. */
+export class Emitter {
+  readonly #port: AttemptPort;
+  /** The call whose outcome preceded the last value outside of steps, and the number of values since. */
+  #after: Call | undefined;
+  #count = 0;
+  #isSettled = true;
+  #chars = 0;
+
+  constructor(port: AttemptPort) {
+    this.#port = port;
+  }
+
+  /** `run` is unset before the handler's first call. */
+  emit(value: unknown, run: HandlerRun | undefined, known?: StepAttempt): void {
+    const json = storableJson(value ?? null, "emit: the value", OUTPUT_VALUE_BYTES_MAX);
+    // The worker would drop the value, so a thread or process need not send it.
+    if (this.#chars > OUTPUT_BYTES_MAX) return;
+    const origin = known ?? (run?.working.count ? this.#findOrigin(run) : "handler");
+    if (origin === "unknown") this.#send({ kind: "emitted", json });
+    else if (origin === "handler") this.#emitOutside(json, run);
+    else if (!origin.isOver) this.#send({ kind: "emitted", json, step: origin.call.name });
+  }
+
+  /** Called when the handler makes a call, gets an outcome or is abandoned. */
+  settle(): void {
+    if (!this.#isSettled) this.#port.observe({ kind: "settled" });
+    this.#isSettled = true;
+  }
+
+  #findOrigin({
+    task,
+    working,
+    isReacting,
+    lastGiven,
+  }: HandlerRun): StepAttempt | "handler" | "unknown" {
+    for (const frame of task.frames()) {
+      const origin = frame === "task" ? "handler" : working.attemptOf(frame);
+      if (origin !== undefined) return origin;
+    }
+    // Nothing awaits this code, so it is a callback: of the outcome that has just come, or of a step.
+    const all = working.innermost();
+    if (isReacting && all.every(({ after }) => after !== lastGiven)) return "handler";
+    if (all.length === 1) return all[0]!;
+    this.#port.warn(
+      "job.emit was called from a callback while several steps or attempts were running, so its step is unknown; " +
+        "use the step's own function: job.step(name, ({ emit }) => …)",
+    );
+    return "unknown";
+  }
+
+  #emitOutside(json: string, run: HandlerRun | undefined): void {
+    // The next run will come to this value.
+    if (run?.state === "abandoned") return;
+    const call = run?.lastGiven;
+    if (call !== this.#after) [this.#after, this.#count] = [call, 0];
+    this.#isSettled = false;
+    const isFresh = call !== undefined && (call.isFresh || call.entry.order === undefined);
+    this.#send({
+      kind: "emitted",
+      json,
+      place: { after: call?.key ?? "", isFresh, index: this.#count++ },
+    });
+  }
+
+  #send(emission: Emission): void {
+    this.#chars += emission.json.length + OUTPUT_EVENT_BYTES;
+    this.#port.observe(emission);
+  }
+}
