@@ -60,7 +60,7 @@ const oneByOne = {
     "packages/simulator/src/{run-plan,after-loss}.test.ts",
     "packages/simulator/src/scenarios/{disks,members,turns}.test.ts",
     "packages/d-engine/src/{shared/handover,transact-simulation}.test.ts",
-    "packages/jobs/test/{faults,feature-faults,generated/handlers}.test.ts",
+    "packages/jobs/test/{faults,feature-faults,generated/handlers,generated/output}.test.ts",
   ],
   /** The packed product on Windows under Wine, on Bun and on Deno. */
   platforms: ["tools/checks/platforms/*.test.ts"],

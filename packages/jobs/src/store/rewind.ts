@@ -41,7 +41,7 @@ export async function planRewind(
   const names = [fromStep ?? []].flat();
   const named = calls.filter(({ name }) => names.includes(name));
   const refusal =
-    refuseUnknown(job.id, names, calls) ??
+    refuseUnknown(job, names, calls) ??
     (undoing && fromStep === undefined ? refuseUndone(job.id, culprit, undoing) : undefined) ??
     (undoing && typeof fromStep === "string" ? refuseSiblings(job.id, named, calls) : undefined);
   if (refusal !== undefined) return refusal;
@@ -178,10 +178,17 @@ function refuseSiblings(id: string, named: PastCall[], calls: PastCall[]): Engin
   );
 }
 
-function refuseUnknown(id: string, steps: string[], calls: PastCall[]): EngineError | undefined {
+function refuseUnknown(
+  { id, record }: StoredJob,
+  steps: string[],
+  calls: PastCall[],
+): EngineError | undefined {
   // If the first step has failed, nothing may be stored.
   const isEmpty = calls.every(({ entry, stored }) => (entry.after ?? stored?.since) === undefined);
-  const step = steps.find((one) => calls.every(({ name }) => name !== one));
+  // A step that was running at a timeout has no entry either.
+  const step = steps.find(
+    (one) => one !== record.error?.step && calls.every(({ name }) => name !== one),
+  );
   if (isEmpty || step === undefined) return undefined;
   const message = `retry: job ${JSON.stringify(id)} has no step ${JSON.stringify(step)}; inspect the job to see its steps`;
   return new EngineError("INVALID_REQUEST", message);

@@ -5,7 +5,7 @@ import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { PermanentFailure } from "../api/job-errors.js";
 import type { WorkOptions } from "../api/worker-types.js";
 import type { JobChanges } from "../store/job-changes.js";
-import type { ClaimedJob } from "../store/job-record.js";
+import { type ClaimedJob, changed } from "../store/job-record.js";
 import { leanOutcome } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueStore } from "../store/queue-store.js";
@@ -183,8 +183,14 @@ async function record<Data>(
   progress.hasCommitted = true;
   if (job?.claim === undefined) return "canceled";
   if (detail === "writes") change.completeAndRemove(job, outcome);
-  else if (outcome.kind === "parked") await park(change, job, outcome.pause);
-  else change.end(job, outcome);
+  else if (outcome.kind === "parked") {
+    const { lastSpan } = outcome;
+    await park(
+      change,
+      lastSpan ? { ...job, record: changed(job.record, { lastSpan }) } : job,
+      outcome.pause,
+    );
+  } else change.end(job, outcome);
   if (outcome.kind === "postponed" && outcome.pausesQueue) await pauseUntil(change, outcome.runAt);
   change.wakeIfLimited();
   return job.claim.entry.isCanceled ? "canceled" : "recorded";
