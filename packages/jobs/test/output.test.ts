@@ -86,6 +86,13 @@ describe("the output of a job", () => {
     },
   );
 
+  it("has a restart even if the step's next attempt emits nothing", async () => {
+    const { lines } = await run((job) =>
+      job.step("a", () => job.attempt > 1 || Promise.reject(job.emit(1))),
+    );
+    expect(lines).toEqual(["a:1", "a:(restart)"]);
+  });
+
   it("starts over from the step that retry names", async () => {
     let round = 1;
     const { jobs, id } = await run(
@@ -243,6 +250,17 @@ describe("the limits of output", () => {
     ]);
     expect(warnings).toEqual([expect.stringContaining("has reached 16777216 bytes")]);
     expect((await jobs.get(id))?.state).toBe("completed");
+    expect(await eventsOf(jobs, id)).toHaveLength(events.length);
+  });
+
+  it("are reported if replayed values reach them", async () => {
+    const { lines } = await run(async (job) => {
+      for (const _ of numbers(300)) job.emit(job.attempt === 1 ? "" : "x".repeat(65_000));
+      await job.step("a", () =>
+        job.attempt === 1 ? Promise.reject(new Error("no")) : job.emit(1),
+      );
+    });
+    expect(lines.slice(300)).toEqual([":(limit)"]);
   });
 
   it("follow a store with small values", async () => {

@@ -72,3 +72,13 @@ describe("describeError", () => {
     expect(details(error)?.slice(5)).toEqual([expect.stringContaining("é"), "Caused by: …"]);
   });
 });
+
+it.each([
+  [{ status: 401 }, "401"],
+  [{ statusCode: 503, code: 503 }, "503"],
+  [{ code: "ERR_BAD_REQUEST", response: { status: 402 } }, "ERR_BAD_REQUEST 402"],
+  [{ code: "EXIT", status: 1 }, "EXIT"],
+])("describeError keeps the HTTP status of %j", (fields, code) => {
+  const { stack } = describeError(Object.assign(new Error("failed"), fields));
+  expect(stack!.split("\n").at(-1)).toBe(`Code: ${code}`);
+});

@@ -229,12 +229,17 @@ function causeText(cause: unknown): string {
   }
 }
 
-/** Returns the error's `code`, or "" if it has none. */
+/** Returns the error's `code` and its HTTP status, or "" if it has neither. */
 function codeOf(error: unknown): string {
   const code = property(error, "code");
-  return typeof code === "string" || typeof code === "number"
-    ? oneLine(String(code), bytesMax.code)
-    : "";
+  const status =
+    property(error, "status") ??
+    property(error, "statusCode") ??
+    property(property(error, "response"), "status");
+  const parts = typeof code === "string" || typeof code === "number" ? [code] : [];
+  if (typeof status === "number" && status >= 100 && status < 600 && status !== code)
+    parts.push(status);
+  return oneLine(parts.join(" "), bytesMax.code);
 }
 
 /** A getter that throws counts as a missing property, so that the rest of the error is kept. */

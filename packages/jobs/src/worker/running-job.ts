@@ -60,6 +60,8 @@ export interface AttemptHost<Data> {
   onEnded(job: RunningJob<Data>): void;
   /** Called for each failed attempt of a step with `attempts`, except for its last. */
   onStepFailed?(job: RunningJob<Data>, failure: StepFailure): void;
+  /** Called when a step succeeds in another attempt than the first. */
+  onStepRecovered?(job: RunningJob<Data>, attempt: number): void;
   /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
@@ -212,6 +214,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       case "started":
         return this.#onStepStarted(activity);
       case "returned":
+        if (activity.attempt > 1) this.#host.onStepRecovered?.(this, activity.attempt);
         return this.#tracker?.ended(activity.name, undefined);
       case "threw":
         return this.#tracker?.ended(activity.name, activity);

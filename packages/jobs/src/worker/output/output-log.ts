@@ -94,7 +94,12 @@ export class OutputLog {
     return cursorOf(this.#token, this.#next);
   }
 
-  #emit({ json, step, place }: Emission, at: number, isRefused: boolean): void {
+  #emit({ json, step, place, isExcess }: Emission, at: number, isRefused: boolean): void {
+    // `Emitter` also counts the values that were skipped or refused, so it may reach the limit first.
+    if (isExcess) {
+      this.#bytes = OUTPUT_BYTES_MAX;
+      return this.#append(VALUE, at, step, json);
+    }
     if (place !== undefined && !this.#admit(place, at)) return;
     if (step !== undefined && !this.#sources.has(`step/${step}`))
       this.#set(`step/${step}`, { first: this.#cursor });

@@ -54,7 +54,7 @@ export type Activity =
       readonly attempt: number;
       readonly isTraced: boolean;
     }
-  | { readonly kind: "returned"; readonly name: string }
+  | { readonly kind: "returned"; readonly name: string; readonly attempt: number }
   | { readonly kind: "threw"; readonly name: string; readonly error: unknown }
   /** An attempt of a step with `attempts` has failed, and another will follow. */
   | ({ readonly kind: "retrying" } & StepFailure)
@@ -80,6 +80,8 @@ export interface Emission {
   readonly kind: "emitted";
   readonly json: string;
   readonly step?: string;
+  /** Set for the value with which one run exceeds the limit. No more follow. */
+  readonly isExcess?: true;
   /** Outside of steps: the outcome before it, whether that is new, and the number of values since. */
   readonly place?: { readonly after: string; readonly isFresh: boolean; readonly index: number };
 }

@@ -76,6 +76,6 @@ export class Emitter {
 
   #send(emission: Emission): void {
     this.#chars += emission.json.length + OUTPUT_EVENT_BYTES;
-    this.#port.observe(emission);
+    this.#port.observe(this.#chars > OUTPUT_BYTES_MAX ? { ...emission, isExcess: true } : emission);
   }
 }

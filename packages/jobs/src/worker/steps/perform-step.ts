@@ -41,7 +41,7 @@ export async function perform(run: HandlerRun, call: Call, step: StepArguments):
           withinTimeout(run, attempt, step),
         )
       : withinTimeout(run, attempt, step));
-    port.observe({ kind: "returned", name });
+    port.observe({ kind: "returned", name, attempt: attempt.number });
     return returned;
   } catch (error) {
     port.observe({ kind: "threw", name, error });
