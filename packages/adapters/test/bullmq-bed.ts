@@ -15,7 +15,14 @@ import { EmbeddedEngine } from "../../d-engine/src/index.js";
 import { bullmqBackend, inspectQueue, type QueueInspector } from "../src/bullmq/index.js";
 
 const connection = {};
-const readingCalls: readonly unknown[] = ["status", "list", "inspect", "history"];
+const readingCalls: readonly unknown[] = [
+  "status",
+  "list",
+  "inspect",
+  "history",
+  "failures",
+  "search",
+];
 
 /** The BullMQ queue `mails` on an in-memory engine, for one test. */
 export async function bullmqBed() {
@@ -36,7 +43,7 @@ export async function bullmqBed() {
   const carry = () => Promise.reject(new EngineError("PERMISSION_DENIED", "may only read"));
   /** Makes each call as the console does: with a new client, which for reads cannot write. */
   const inspector = (name: string) =>
-    new Proxy({} as QueueInspector, {
+    new Proxy({} as Required<QueueInspector>, {
       get:
         (_, call) =>
         async (...given: unknown[]) => {

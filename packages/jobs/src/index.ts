@@ -4,6 +4,13 @@
  */
 
 export type {
+  FailureGroup,
+  FailureReport,
+  FailuresOptions,
+  RetryAllOptions,
+  RunAllNowOptions,
+} from "./api/failure-types.js";
+export type {
   BatchHandler,
   BatchJob,
   BatchResults,
@@ -64,4 +71,5 @@ export type {
 } from "./api/job-types.js";
 export type { OutputEvent, OutputOptions } from "./api/output-types.js";
 export { Queue, queue } from "./api/queue.js";
+export type { SearchOptions, SearchPage } from "./api/search-types.js";
 export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";

@@ -1,5 +1,12 @@
 /** Internals shared with the BullMQ backend, the console and the command line. Not for applications. */
 export { isListOptions } from "./api/argument-checks.js";
+export {
+  checkFailures,
+  checkListFilter,
+  declareSearch,
+  selectionOf,
+} from "./api/selection-checks.js";
+export { delayMark, isMarkedBackoff } from "./core/delay-mark.js";
 export { atMost, ExchangeSupport, step, unchanged, variable } from "./core/exchanges.js";
 export { LeaseShare, type LeaseTerms } from "./core/lease-share.js";
 export { LIVE, type Membership, Presence, WORKERS, type WorkerCard } from "./core/presence.js";
@@ -10,6 +17,7 @@ export { HistoryRecorder } from "./history/history-recorder.js";
 export { readHistory } from "./history/read-history.js";
 export type { HistorySource } from "./history/stored-history.js";
 export type {
+  FullInspector,
   InspectedDetails,
   InspectedJob,
   InspectedState,
@@ -30,6 +38,12 @@ export {
   rateText,
   timeText,
 } from "./inspect/reasons.js";
+export { countBackingOff } from "./inspect/scan/count-backing-off.js";
+export { kindOf } from "./inspect/scan/failure-kind.js";
+export { groupFailures } from "./inspect/scan/group-failures.js";
+export type { JobSource, Matches, ScannedJob } from "./inspect/scan/job-source.js";
+export { selectJobs } from "./inspect/scan/scan-records.js";
+export { searchJobs } from "./inspect/scan/search-jobs.js";
 export { queueNames } from "./store/queue-names.js";
 export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";
 export { type QueueSummary, readQueues } from "./store/read-queues.js";

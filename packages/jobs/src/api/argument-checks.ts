@@ -52,7 +52,7 @@ export const TIME_MAX = 8.64e15;
 const nameBytesMax = 400;
 const childrenMax = 100_000;
 
-function isIntegerIn(min: number, max: number): ArgumentCheck {
+export function isIntegerIn(min: number, max: number): ArgumentCheck {
   return checkOf(`an integer from ${min} to ${max}`, (value) => {
     return Number.isInteger(value) && Number(value) >= min && Number(value) <= max;
   });
@@ -106,7 +106,7 @@ const isOneBackoff = checkOf("either { fixedMs } or { firstMs, maxMs }", (value)
   const { firstMs, maxMs, fixedMs } = value as NonNullable<JobOptions["backoff"]>;
   return (fixedMs ?? undefined) === undefined || (firstMs ?? maxMs ?? undefined) === undefined;
 });
-const isState = isOneOf("waiting", "delayed", "active", "completed", "failed");
+export const isState = isOneOf("waiting", "delayed", "active", "completed", "failed");
 
 const attemptChecks: FieldChecks<StepDefaults> = {
   attempts: isIntegerIn(1, 1_000_000),
@@ -146,12 +146,21 @@ export const checkAddMany = declareCall("addMany", {
   options: isOptions<AddManyOptions>({ tx: isTransaction }),
 });
 export const isNewJob = isNested<NewJob<unknown>>({ ...jobChecks, data: isAnything });
-export const isListOptions = isOptions<ListOptions>({
+export const FAILURE_KEY = /^f-[\da-f]{12}$/;
+export const isFailureKey = checkOf("the key of a group of failures", (value) => {
+  return typeof value === "string" && FAILURE_KEY.test(value);
+});
+export const PAGE_CHECKS = {
   ...CALL_CHECKS,
   limit: isIntegerIn(1, 1_000),
   after: isText,
-  group: isName,
   explain: isBoolean,
+};
+export const isListOptions = isOptions<ListOptions>({
+  ...PAGE_CHECKS,
+  group: isName,
+  only: isOneOf("backoff", "planned"),
+  failure: isFailureKey,
 });
 export const checkList = declareCall("list", { state: isState, options: isListOptions });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);

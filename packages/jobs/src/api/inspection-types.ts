@@ -82,6 +82,20 @@ export interface QueueStatus<State extends string = JobState> {
   readonly name: string;
   /** The number of jobs in each state. */
   readonly counts: { readonly [One in State]: number };
+  /** How many of the delayed jobs wait after a failed attempt of the job or of a step. */
+  readonly backingOff?: number;
+  /**
+   * Set if `backingOff` is only a lower bound. The count starts with the jobs that are due first, and
+   * may stop after 10,000 jobs, or after 1,000 planned delays in a row.
+   */
+  readonly isBackingOffPartial?: true;
+  /** The active job that has held its slot longest, and the oldest of its `runningSteps`. */
+  readonly longestRunning?: {
+    readonly id: string;
+    readonly startedAt: number;
+    readonly step?: string;
+    readonly stepStartedAt?: number;
+  };
   /** True after `pause`, and while a handler has paused the queue with `RetryLater`. */
   readonly isPaused: boolean;
   /** The number of workers in all processes. */

@@ -290,7 +290,18 @@ export interface ListOptions extends CallOptions {
    * so it can be empty and still have a `next`.
    */
   readonly group?: string;
-  /** Gives each job its `reason`, at the cost of a few more reads. */
+  /**
+   * Lists only the delayed jobs that wait after a failed attempt of the job or of a step, or only the
+   * others. `RetryLater` counts as planned. A page passes over up to 20,000 jobs, so it can be empty and
+   * still have a `next`.
+   */
+  readonly only?: "backoff" | "planned";
+  /**
+   * Lists only the failed or delayed jobs of one group of `failures`, by its `key`. A page searches up to
+   * 2,000 failures, so it can be empty and still have a `next`.
+   */
+  readonly failure?: string;
+  /** Gives each job its `reason` or its `runningSteps`, at the cost of a few more reads. */
   readonly explain?: boolean;
 }
 

@@ -3,7 +3,10 @@ import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
 import { checkIn, inTurn, runningOn } from "@d-engine/coordination/internal";
 import { readHistory } from "../history/read-history.js";
-import { inspectJob, listPage, readStatus } from "../inspect/inspect-queue.js";
+import { inspectJob, listPage, readStatus, searchPage } from "../inspect/inspect-queue.js";
+import { retryAll, runAllNow } from "../inspect/restart-jobs.js";
+import { groupFailures } from "../inspect/scan/group-failures.js";
+import { sourceOf } from "../inspect/source-of.js";
 import { addJobs } from "../store/add-jobs.js";
 import { Bulk, type Repair } from "../store/bulk.js";
 import { followJob } from "../store/follow-job.js";
@@ -60,6 +63,12 @@ import {
   checkWorkInBatches,
   isNewJob,
 } from "./argument-checks.js";
+import type {
+  FailureReport,
+  FailuresOptions,
+  RetryAllOptions,
+  RunAllNowOptions,
+} from "./failure-types.js";
 import type { BatchHandler, JobHandler } from "./handler-types.js";
 import type { JobDetails, QueueMinute, QueueStatus } from "./inspection-types.js";
 import type {
@@ -83,6 +92,8 @@ import type {
   RetryOptions,
 } from "./job-types.js";
 import type { OutputEvent, OutputOptions } from "./output-types.js";
+import type { SearchOptions, SearchPage } from "./search-types.js";
+import { checkFailures, checkListFilter, checkSearch, selectionOf } from "./selection-checks.js";
 import { isTracing, traceSend } from "./trace-spans.js";
 import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
 
@@ -370,7 +381,40 @@ export class Queue<Data = unknown, Result = unknown> {
    */
   async list(state: JobState, options?: ListOptions): Promise<JobPage<Data, Result>> {
     checkList({ state, options });
+    checkListFilter(state, options);
     return (await listPage(this.#store, state, options ?? {})) as JobPage<Data, Result>;
+  }
+
+  /**
+   * Groups the jobs that have failed or are backing off, by step and kind of error. Errors are of one kind
+   * if they agree in name, code, cause and message, apart from ids, numbers and addresses.
+   *
+   * @example
+   * const { groups } = await mails.failures();
+   * const outage = groups.find((group) => group.pattern === "fetch failed");
+   * if (outage) await mails.retryAll({ failure: outage.key });
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid, or any error of a read
+   */
+  async failures(options?: FailuresOptions): Promise<FailureReport> {
+    checkFailures(options);
+    const { limit, ...bounds } = options ?? {};
+    return await groupFailures(sourceOf(this.#store, bounds), limit);
+  }
+
+  /**
+   * Finds the jobs whose id or data contains `text`, in upper or lower case. A job with exactly that id
+   * comes first. One call searches up to 10,000 jobs or 16 MiB of data; continue with its `next`.
+   *
+   * @example
+   * const { jobs, scanned, total } = await mails.search("ann@example.com");
+   * console.log(`${jobs.length} found in ${scanned} of ${total} jobs`);
+   * @throws EngineError `INVALID_REQUEST` if the text is blank or over 400 characters, or an option is invalid
+   */
+  async search(text: string, options?: SearchOptions): Promise<SearchPage<JobInfo<Data, Result>>> {
+    checkSearch({ text, options });
+    return (await searchPage(this.#store, text, options ?? {})) as SearchPage<
+      JobInfo<Data, Result>
+    >;
   }
 
   /** Counts the jobs in each state. The cost does not depend on their number. */
@@ -450,25 +494,43 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
+   * Like `retryAll()`, for the failed jobs of one group of `failures`.
+   *
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid or misspelled
+   */
+  retryAll(options: RetryAllOptions | undefined): Promise<number>;
+  /**
    * Calls `retry` for all jobs that have failed so far, oldest first, and resolves to their number. It
    * skips the jobs for which `retry` needs `fromStep`.
    *
    * @throws EngineError `KEY_NOT_FOUND` if the queue does not exist; `OUTCOME_UNKNOWN` if an error
    *   interrupts it, in which case another call does the rest
    */
-  retryAll(): Promise<number> {
-    return this.#inBulk("retryAll", (bulk) =>
-      bulk.each("failed", "ascending", retryJob({ skipsRefused: true })),
-    );
+  retryAll(): Promise<number>;
+  async retryAll(options?: unknown): Promise<number> {
+    const selection = selectionOf("retryAll", options);
+    return await this.#inBulk("retryAll", (bulk) => retryAll(bulk, selection));
   }
 
   /**
-   * Calls `runNow` for all delayed jobs, and resolves to the number that it has moved.
+   * Ends only backoffs, or those of one group of `failures`, and resolves to the number of jobs. Planned
+   * delays, `RetryLater` and sleeps keep their time, even a sleep beside a step that backs off.
+   *
+   * @example
+   * await mails.runAllNow({ only: "backoff" });
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid or misspelled; otherwise as `retryAll` does
+   */
+  runAllNow(options: RunAllNowOptions | undefined): Promise<number>;
+  /**
+   * Calls `runNow` for all delayed jobs, and resolves to the number that it has moved. This also ends
+   * every sleep and planned delay.
    *
    * @throws EngineError as `retryAll` does
    */
-  runAllNow(): Promise<number> {
-    return this.#inBulk("runAllNow", (bulk) => bulk.each("delayed", "ascending", runNow));
+  runAllNow(): Promise<number>;
+  async runAllNow(options?: unknown): Promise<number> {
+    const selection = selectionOf("runAllNow", options);
+    return await this.#inBulk("runAllNow", (bulk) => runAllNow(bulk, selection));
   }
 
   /**

@@ -2,6 +2,7 @@ import type { CallOptions } from "@d-engine/client";
 import { assertNever } from "@d-engine/core";
 import type { JobReason } from "../api/job-types.js";
 import { numberAt } from "../core/sortable.js";
+import { isBackingOff, stepBackoffs } from "../store/backoff.js";
 import {
   EXTENDED,
   type JobRecord,
@@ -110,19 +111,23 @@ export class Explainer {
   }
 
   async #ofDelayed(record: JobRecord): Promise<JobReason> {
-    const { runAt = NEVER, waits, attempts, attemptsMax, error, failure, startedAt } = record;
+    const { runAt = NEVER, waits, attempts, attemptsMax, error } = record;
     if (runAt <= this.#store.now()) return overdueReason(runAt, this.#capacity);
     if (waits !== undefined) {
+      const failedFirst = new Set([...stepBackoffs(record), ...waits]);
       const [first, ...rest] = await Promise.all(
-        waits.slice(0, 3).map((one) => this.#ofWait(record, one)),
+        [...failedFirst].slice(0, 3).map((one) => this.#ofWait(record, one)),
       );
       const others = rest.map(({ message }) => message.replace(/^It is/, "It is also"));
       return { ...first!, message: [first!.message, ...others].join(" ") };
     }
-    // `RetryLater` delays a job that has started since its last failure.
-    const isPostponed = failure?.attempt === attempts && failure.startedAt !== startedAt;
-    if (error === undefined || attempts === 0 || isPostponed) return delayReason(runAt);
-    return delayReason(runAt, { attempt: attempts, attemptsMax, error });
+    if (error === undefined || !isBackingOff(record)) return delayReason(runAt);
+    // New data for a `dedupe` key resets the attempts.
+    return delayReason(runAt, {
+      attempt: attempts || (record.failure?.attempt ?? 1),
+      attemptsMax,
+      error,
+    });
   }
 
   async #ofWait({ runAt = NEVER, waits, brood }: JobRecord, wait: StoredWait): Promise<JobReason> {
@@ -135,6 +140,12 @@ export class Explainer {
       return {
         kind: "signal",
         message: `It is waiting for a message in step ${name}${until}.`,
+        ...deadline,
+      };
+    if (wait.isBackoff && wait.failedAt === undefined)
+      return {
+        kind: "scheduled",
+        message: `It is delayed in step ${name}${until}: ${wait.why}.`,
         ...deadline,
       };
     if (wait.isBackoff)

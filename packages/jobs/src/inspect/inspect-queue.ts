@@ -1,16 +1,27 @@
 import type { CallOptions } from "@d-engine/client";
 import type { AttemptInfo, JobDetails, QueueStatus, StepInfo } from "../api/inspection-types.js";
 import type { JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.js";
+import type { SearchOptions, SearchPage } from "../api/search-types.js";
 import { readFailures } from "../store/failure-log.js";
 import { listGroup } from "../store/list-group.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { listJobs, type ReadJob, readWholeJobs } from "../store/read-jobs.js";
+import {
+  listJobs,
+  loadPage,
+  type ReadJob,
+  type ReadPage,
+  readWholeJobs,
+} from "../store/read-jobs.js";
 import { summarize } from "../store/read-queues.js";
 import { Explainer } from "./explainer.js";
 import { startedAttempts } from "./queue-inspector.js";
 import { readCapacity } from "./read-capacity.js";
+import { readLongestRunning } from "./read-longest-running.js";
 import { readRunningSteps } from "./read-running-steps.js";
 import { readStepLog } from "./read-step-log.js";
+import { selectJobs } from "./scan/scan-records.js";
+import { searchJobs } from "./scan/search-jobs.js";
+import { sourceOf } from "./source-of.js";
 
 /** A reason may take a few reads, and a page may have 1,000 jobs. */
 const explainedAtOnce = 25;
@@ -20,11 +31,13 @@ export async function readStatus(store: QueueStore): Promise<QueueStatus | undef
   const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
   if (count === 0) return undefined;
   const [summary, capacity] = await Promise.all([summarize(store), readCapacity(store)]);
-  const { name, counts, oldestWaitingAt, lastFailedAt } = summary;
+  const longestRunning = capacity.active === 0 ? undefined : await readLongestRunning(store);
   const { isPaused, workerCount, workers } = capacity;
   const { concurrency, rate, groupConcurrency, jobsMax } = capacity.config;
   return {
-    ...{ name, counts, isPaused, workerCount, workers, oldestWaitingAt, lastFailedAt },
+    ...summary,
+    ...{ isPaused, workerCount, workers },
+    ...(longestRunning && { longestRunning }),
     limits: { concurrency, rate, groupConcurrency, jobsMax },
     reason: await new Explainer(store, capacity).ofQueue(),
   };
@@ -33,12 +46,36 @@ export async function readStatus(store: QueueStore): Promise<QueueStatus | undef
 export async function listPage(
   store: QueueStore,
   state: JobState,
-  { group, explain, ...options }: ListOptions,
+  options: ListOptions,
 ): Promise<JobPage> {
-  const { jobs, next } = await (typeof group === "string"
-    ? listGroup(store, state, group, options)
-    : listJobs(store, state, options));
-  const { limit, after, ...bounds } = options;
+  const { group, explain, only, failure, ...paging } = options;
+  const { limit, after, ...bounds } = paging;
+  let page: ReadPage;
+  if ((state === "delayed" || state === "failed") && (only || failure)) {
+    const matches = await selectJobs(sourceOf(store, bounds), state, options);
+    page = await loadPage(store, state, matches, bounds);
+  } else if (typeof group === "string") page = await listGroup(store, state, group, paging);
+  else page = await listJobs(store, state, paging);
+  return await shown(store, page, explain, bounds);
+}
+
+export function searchPage(
+  store: QueueStore,
+  text: string,
+  options: SearchOptions,
+): Promise<SearchPage> {
+  const { state, explain, limit, after, ...bounds } = options;
+  return searchJobs(sourceOf(store, bounds), text, options, async (matches) =>
+    shown(store, await loadPage(store, state ?? undefined, matches, bounds), explain, bounds),
+  );
+}
+
+async function shown(
+  store: QueueStore,
+  { jobs, next }: ReadPage,
+  explain: boolean | undefined,
+  bounds: CallOptions,
+): Promise<JobPage> {
   return {
     jobs: explain ? await explained(store, jobs, bounds) : jobs.map(({ info }) => info),
     next,

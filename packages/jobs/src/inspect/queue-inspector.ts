@@ -1,5 +1,12 @@
+import type {
+  FailureReport,
+  FailuresOptions,
+  RetryAllOptions,
+  RunAllNowOptions,
+} from "../api/failure-types.js";
 import type { JobDetails, QueueMinute, QueueStatus } from "../api/inspection-types.js";
 import type { JobInfo, JobState, ListOptions } from "../api/job-types.js";
+import type { SearchOptions, SearchPage } from "../api/search-types.js";
 
 /** The states of a job in either kind of queue. Only BullMQ has `waiting-children`. */
 export type InspectedState = JobState | "waiting-children";
@@ -34,6 +41,10 @@ export interface QueueInspector {
   ): Promise<{ readonly jobs: readonly InspectedJob[]; readonly next: string | undefined }>;
   /** Returns a job with its reason, attempts and children, or `undefined` if it does not exist. */
   inspect(id: string): Promise<InspectedDetails | undefined>;
+  /** Groups the jobs that have failed or are backing off by their kind of error. */
+  failures?(options?: FailuresOptions): Promise<FailureReport>;
+  /** Finds the jobs whose id or data contains a text, and says how far it has searched. */
+  search?(text: string, options?: SearchOptions<InspectedState>): Promise<SearchPage<InspectedJob>>;
   /** Returns the last 60 minutes, oldest first. */
   history(): Promise<QueueMinute[]>;
   /** Gives a failed job new attempts. Resolves to false if there is no such job. */
@@ -44,8 +55,12 @@ export interface QueueInspector {
   cancel(id: string): Promise<boolean>;
   /** Removes a job in any state. Resolves to false if there is no such job. */
   remove(id: string): Promise<boolean>;
+  /** Retries the failed jobs of one group of `failures`, and resolves to their number. */
+  retryAll(options: RetryAllOptions | undefined): Promise<number>;
   /** Retries all failed jobs, and resolves to their number. */
   retryAll(): Promise<number>;
+  /** Ends only backoffs, or those of one group of `failures`, and resolves to the number of jobs. */
+  runAllNow(options: RunAllNowOptions | undefined): Promise<number>;
   /** Calls `runNow` for all delayed jobs, and resolves to their number. */
   runAllNow(): Promise<number>;
   /** Removes all jobs in a state, and resolves to their number. */
@@ -55,6 +70,9 @@ export interface QueueInspector {
   /** Undoes `pause`. */
   resume(): Promise<void>;
 }
+
+/** Both kinds of queue have all the calls. Some are optional only for the sake of users' own stand-ins. */
+export type FullInspector = Required<QueueInspector>;
 
 /** Counts the attempts that have started. `attempts` leaves out one that has given up its slot to wait. */
 export function startedAttempts({

@@ -61,8 +61,16 @@ export class Bulk {
     this.#hasHadEffect = true;
   }
 
-  /** Applies `repair` to the jobs that are in `state` now, unless they leave it meanwhile. */
-  async each(state: JobState, order: "ascending" | "descending", repair: Repair): Promise<void> {
+  /**
+   * Applies `repair` to the jobs that are in `state` now, unless they leave it meanwhile. A job whose
+   * index key fails `mayApply` is not even read.
+   */
+  async each(
+    state: JobState,
+    order: "ascending" | "descending",
+    repair: Repair,
+    mayApply: (key: string) => boolean = () => true,
+  ): Promise<void> {
     const store = this.#store;
     const { keys } = store;
     const newest = await readIndex(store, keys, state, { limit: 1, order: "descending" });
@@ -83,7 +91,9 @@ export class Bulk {
         ),
       );
       // A job that has come back since, as after another failure, has had its turn.
-      const old = part.filter(({ modRevision }) => modRevision <= newest.revision);
+      const old = part.filter(
+        ({ key, modRevision }) => modRevision <= newest.revision && mayApply(key),
+      );
       if (old.length > 0 && !(await this.#apply(old, state, repair))) continue;
       if (order === "ascending") span.start = `${part.at(-1)!.position}\u0000`;
       else span.end = part.at(-1)!.position;

@@ -19,7 +19,7 @@ export interface QueueReader {
   readonly clock: Clock;
   now(): number;
   read(keys: KeySelection, options?: RangeOptions): Promise<KeyRange>;
-  values(keys: readonly string[]): Promise<(Uint8Array | undefined)[]>;
+  values(keys: readonly string[], options?: RangeOptions): Promise<(Uint8Array | undefined)[]>;
   /** Returns another queue of the same client. */
   sibling(name: string): QueueReader;
 }

@@ -76,6 +76,8 @@ export interface JobRecord {
 export interface StoredWait extends JobWait {
   /** Why the call is held back, as a sentence for operators. */
   readonly why?: string | undefined;
+  /** Set if the step's last attempt has failed: when the job paused after that. */
+  readonly failedAt?: number | undefined;
 }
 
 export interface StoredPause {

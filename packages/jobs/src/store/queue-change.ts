@@ -1,5 +1,6 @@
 import { assertNever, invariant } from "@d-engine/core";
 import type { JobError } from "../api/job-types.js";
+import { delayMark } from "../core/delay-mark.js";
 import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
 import { checkRecord } from "./check-record.js";
@@ -165,9 +166,17 @@ export class QueueChange {
     this.#enqueue(job.id, changed(job.record, ready), from);
   }
 
-  #pause({ id, claim }: ClaimedJob, record: JobRecord, { waits: open, doubtMs }: Pause): void {
+  #pause(
+    { id, claim }: ClaimedJob,
+    record: JobRecord,
+    { waits: open, doubtMs }: Pause,
+    failedSteps: readonly string[],
+  ): void {
     const { keys } = this.store;
-    const waits = open.map(storedWait);
+    const waits = open.map(storedWait).map((wait) => {
+      const hasFailed = wait.isBackoff && failedSteps.includes(wait.name);
+      return hasFailed ? { ...wait, failedAt: this.store.now() } : wait;
+    });
     const runAt = Math.min(...open.map(({ until }) => until));
     const certainAt = this.store.now() + doubtMs;
     const key = keys.unconfirmed(claim.entry.worker) + sortable(certainAt) + id;
@@ -175,7 +184,7 @@ export class QueueChange {
     const unconfirmed = certainAt < runAt ? keys.relative(key) : undefined;
     const pause = { token: claim.token, from: claim.entry.from, unconfirmed };
     const paused = changed(record, { waits, pause, wokenAt: undefined, isRechecked: undefined });
-    this.#delay(id, paused, runAt);
+    this.#delay(id, paused, runAt, { isBackoff: failedSteps.length > 0 });
   }
 
   #endPause({ pause }: JobRecord): void {
@@ -233,8 +242,11 @@ export class QueueChange {
     this.draft.put(isDelayed ? keys.delay : keys.wake, "");
   }
 
-  /** Ends the attempt of an active job. A job that was canceled meanwhile is removed. */
-  end(job: ClaimedJob, whole: Outcome): void {
+  /**
+   * Ends the attempt of an active job. A job that was canceled meanwhile is removed. `failedSteps` names
+   * the waits of a pause that follow a failed attempt.
+   */
+  end(job: ClaimedJob, whole: Outcome, failedSteps: readonly string[] = []): void {
     const { id, claim } = job;
     const { keys } = this.store;
     const { isCanceled, afterCancel } = claim.entry;
@@ -271,12 +283,12 @@ export class QueueChange {
         // Jobs that were claimed together share a token, so their keys set them apart.
         const delayMs =
           outcome.delayMs ?? retryDelayMs(record.backoff, record.attempts, claim.entry.from);
-        return this.#delay(id, failed, this.store.now() + Math.ceil(delayMs));
+        return this.#delay(id, failed, this.store.now() + Math.ceil(delayMs), { isBackoff: true });
       }
       case "postponed":
         return this.#delay(id, record, outcome.runAt);
       case "parked":
-        return this.#pause(job, record, outcome.pause);
+        return this.#pause(job, record, outcome.pause, failedSteps);
       default:
         assertNever(outcome);
     }
@@ -442,9 +454,10 @@ export class QueueChange {
     this.draft.put(keys.wake, "");
   }
 
-  #delay(id: string, record: JobRecord, runAt: number): void {
+  #delay(id: string, record: JobRecord, runAt: number, { isBackoff = false } = {}): void {
     const { keys } = this.store;
-    this.#index(id, changed(record, { state: "delayed", runAt }), keys.delayed, runAt);
+    const delayed = changed(record, { state: "delayed", runAt });
+    this.#index(id, delayed, keys.delayed, runAt, delayMark(isBackoff));
     this.draft.put(keys.delay, "");
     // Its first start may not have been followed by the next admission yet.
     if (record.hasSlot && this.known.config.groupConcurrency > 1)
@@ -504,8 +517,8 @@ export class QueueChange {
     if (hasSlot) this.group(group!).freeSlot(this.draft, id, { isNext: false });
   }
 
-  #index(id: string, record: JobRecord, index: string, time: number): void {
-    const key = indexFor(index, record.version) + sortable(time) + this.order();
+  #index(id: string, record: JobRecord, index: string, time: number, mark = ""): void {
+    const key = indexFor(index, record.version) + sortable(time) + this.order() + mark;
     const bytes = record.bytes + (record.result?.length ?? 0);
     const entry: Entry =
       record.state === "failed"

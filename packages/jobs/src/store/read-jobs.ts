@@ -3,6 +3,7 @@ import { processOf, scopeOf, WaitBounds } from "@d-engine/coordination/internal"
 import { EngineError, isEngineError } from "@d-engine/core";
 import { JobFailedError } from "../api/job-errors.js";
 import type { JobCounts, JobInfo, JobState, ListOptions } from "../api/job-types.js";
+import type { Matches, SourceEntry } from "../inspect/scan/job-source.js";
 import {
   type ActiveEntry,
   type Entry,
@@ -20,11 +21,13 @@ import { readIndex, wholeIndex } from "./read-index.js";
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 /** A page ends after this much data. */
 export const PAGE_BYTES_MAX = 2 * 1024 * 1024;
+const unsizedJobsPerRead = 8;
 
 /** A job without its data. */
 export interface JobHead {
   readonly id: string;
   readonly record: JobRecord;
+  readonly recordBytes: number;
   readonly active: ActiveEntry | undefined;
 }
 
@@ -90,11 +93,16 @@ export async function readHeads(
 
 function headOf(id: string, record?: Uint8Array, active?: Uint8Array): JobHead | undefined {
   return (
-    record && { id, record: parseRecord(record), active: active && parse<ActiveEntry>(active) }
+    record && {
+      id,
+      record: parseRecord(record),
+      recordBytes: record.length,
+      active: active && parse<ActiveEntry>(active),
+    }
   );
 }
 
-export function stateOf({ record, active }: Omit<JobHead, "id">): JobState {
+export function stateOf({ record, active }: Pick<JobHead, "record" | "active">): JobState {
   return active === undefined ? record.state : "active";
 }
 
@@ -122,7 +130,7 @@ export function infoOf(
     error: record.error,
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
-    ...(waits && { waitingFor: waits.map(({ why, ...wait }) => wait) }),
+    ...(waits && { waitingFor: waits.map(({ why, failedAt, ...wait }) => wait) }),
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
   };
 }
@@ -136,21 +144,57 @@ export async function listJobs(
   state: JobState,
   { limit, after, ...bounds }: ListOptions,
 ): Promise<ReadPage> {
+  const { entries, count } = await readEntries(store, state, after, {
+    ...bounds,
+    limit: limit ?? 100,
+  });
+  const next = entries.length < count ? entries.at(-1)!.cursor : undefined;
+  return await loadPage(store, state, { entries, next }, bounds);
+}
+
+/** Reads the index of a state from a cursor on. `count` ignores the limit. */
+export async function readEntries(
+  store: QueueStore,
+  state: JobState,
+  after: string | undefined,
+  options: CallOptions & { readonly limit: number },
+): Promise<{ entries: SourceEntry[]; count: number }> {
   const { keys } = store;
   const span = pageSpan(keys, state, keys.index(state), after);
-  const page = await readIndex(store, keys, state, { ...bounds, ...span, limit: limit ?? 100 });
-  const ids: string[] = [];
-  for (let bytes = 0; ids.length < page.entries.length && bytes < PAGE_BYTES_MAX; ) {
-    const entry = page.entries[ids.length]!;
-    ids.push(store.idOf(entry));
-    bytes += parse<Entry>(entry.value).bytes;
+  const page = await readIndex(store, keys, state, { ...options, ...span });
+  const entries = page.entries.map((entry) => {
+    const { id, bytes } = parse<Entry>(entry.value);
+    return { id: id || store.idOf(entry), bytes, cursor: keys.relative(entry.position) };
+  });
+  return { entries, count: page.count };
+}
+
+/** Reads as many of the jobs as fit on a page. With a state, it leaves out those that have left it. */
+export async function loadPage(
+  store: QueueStore,
+  state: JobState | undefined,
+  { entries, next }: Matches,
+  bounds: CallOptions,
+): Promise<ReadPage> {
+  const jobs: ReadJob[] = [];
+  let [taken, bytes] = [0, 0];
+  while (taken < entries.length && bytes < PAGE_BYTES_MAX) {
+    // Only the index of a state knows the size of a result.
+    const end = Math.min(
+      entries.length,
+      state === undefined ? taken + unsizedJobsPerRead : Infinity,
+    );
+    const ids: string[] = [];
+    for (; taken < end && bytes < PAGE_BYTES_MAX; taken++) {
+      ids.push(entries[taken]!.id);
+      bytes += entries[taken]!.bytes;
+    }
+    for (const job of await readWholeJobs(store, ids, bounds)) {
+      if (state === undefined) bytes += job?.recordBytes ?? 0;
+      if (job && job.info.state === (state ?? job.info.state)) jobs.push(job);
+    }
   }
-  const hasMore = ids.length < page.count;
-  const jobs = await readWholeJobs(store, ids, bounds);
-  return {
-    jobs: jobs.flatMap((job) => (job?.info.state === state ? job : [])),
-    next: hasMore ? keys.relative(page.entries[ids.length - 1]!.position) : undefined,
-  };
+  return { jobs, next: taken < entries.length ? entries[taken - 1]!.cursor : next };
 }
 
 /** Returns the part of `whole` that follows the cursor `after`, and the order in which it is listed. */

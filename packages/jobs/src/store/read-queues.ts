@@ -1,6 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
+import type { QueueStatus } from "../api/inspection-types.js";
 import type { JobCounts } from "../api/job-types.js";
 import { numberAt } from "../core/sortable.js";
+import { countBackingOff } from "../inspect/scan/count-backing-off.js";
+import { sourceOf } from "../inspect/source-of.js";
 import { parse, type WaitingEntry } from "./job-record.js";
 import { parseConfig } from "./queue-config.js";
 import { queuesRoot, spanOf } from "./queue-keys.js";
@@ -10,7 +13,7 @@ import { readIndex } from "./read-index.js";
 import { countJobs } from "./read-jobs.js";
 
 /** A queue, as operators see it. */
-export interface QueueSummary {
+export interface QueueSummary extends Pick<QueueStatus, "backingOff" | "isBackingOffPartial"> {
   readonly name: string;
   readonly isPaused: boolean;
   readonly counts: JobCounts;
@@ -50,6 +53,7 @@ export async function summarize(store: QueueStore): Promise<QueueSummary> {
     name: store.name,
     isPaused: isPaused || pausedUntil > store.now(),
     counts,
+    ...(await countBackingOff(sourceOf(store), counts.delayed)),
     workers: workers.count,
     oldestWaitingAt,
     lastFailedAt,

@@ -25,7 +25,26 @@ export async function park(change: QueueChange, job: ClaimedJob, pause: Pause): 
       .map(({ name }) => haveEnded(change, keys.children(record.brood!, name))),
   ]);
   const isOver = waits.length === 0 || news.some(Boolean);
-  change.end({ id, claim, record }, isOver ? { kind: "released" } : { kind: "parked", pause });
+  if (isOver) return change.end({ id, claim, record }, { kind: "released" });
+  const failedSteps = await readFailedSteps(change, id, pause);
+  change.end({ id, claim, record }, { kind: "parked", pause }, failedSteps);
+}
+
+/** Names the steps that wait after an error. Others have thrown `RetryLater`, or wait for an upgrade. */
+async function readFailedSteps(
+  { store }: QueueChange,
+  id: string,
+  { waits, entries }: Pause,
+): Promise<string[]> {
+  const names = waits.filter(({ kind }) => kind === "backoff").map(({ name }) => name);
+  if (names.length === 0) return [];
+  const stored = await store.values(names.map((name) => store.keys.entry(id, `step/${name}`)));
+  const latest = new Map(entries);
+  return names.filter((name, at) => {
+    const written = latest.get(`step/${name}`);
+    const value = written === undefined ? stored[at] : Buffer.from(written);
+    return value !== undefined && parse<JournalEntry>(value).error !== undefined;
+  });
 }
 
 /** Stores the new sleeps and waits for signals. Returns whether one of the signals has come. */
@@ -126,12 +145,17 @@ export async function cancelGracefully(change: QueueChange, job: StoredJob): Pro
   return true;
 }
 
-/** Starts a delayed job now, and ends its sleeps and backoffs. Returns false if it has only other waits. */
-export async function runNow(change: QueueChange, job: StoredJob): Promise<boolean> {
+/**
+ * Starts a delayed job now, and ends the waits `timed`: by default, its sleeps and backoffs. Returns
+ * false if it has only other waits.
+ */
+export async function runNow(
+  change: QueueChange,
+  job: StoredJob,
+  timed = job.record.waits?.filter(({ kind }) => kind === "sleep"),
+): Promise<boolean> {
   const { store, draft } = change;
-  const { state, waits } = job.record;
-  const timed = waits?.filter(({ kind }) => kind === "sleep");
-  if (state !== "delayed" || timed?.length === 0) return false;
+  if (job.record.state !== "delayed" || timed?.length === 0) return false;
   for (const { name, isBackoff } of timed ?? []) {
     if (!isBackoff) {
       const key = store.keys.step(job.id, `sleep/${name}`);

@@ -1,7 +1,13 @@
 /* Turns the record of a BullMQ job into the shapes that d-engine's own queues use. */
 import { processOf } from "@d-engine/coordination/internal";
 import type { AttemptInfo, JobError } from "@d-engine/jobs";
-import { type InspectedJob, type InspectedState, numberAt } from "@d-engine/jobs/internal";
+import {
+  type InspectedJob,
+  type InspectedState,
+  isMarkedBackoff,
+  numberAt,
+  type ScannedJob,
+} from "@d-engine/jobs/internal";
 import type { JobsOptions } from "bullmq";
 import type { JobRecord } from "../jobs/job-record.js";
 import { RESULT_DROPPED } from "../jobs/transitions.js";
@@ -43,8 +49,23 @@ export function describeJob(id: string, record: JobRecord, data: string): Inspec
 
 /** Whether the job is delayed because an attempt has failed. */
 export function isBackingOff(record: JobRecord): boolean {
-  const { index, failedReason } = record;
-  return index === "delayed" && failedReason !== undefined && Boolean(optionsOf(record).backoff);
+  const { index, failedReason, position = "" } = record;
+  if (index !== "delayed") return false;
+  return (
+    isMarkedBackoff(position) ?? (failedReason !== undefined && Boolean(optionsOf(record).backoff))
+  );
+}
+
+/** Returns the error for which the job has failed or backs off, if it does. */
+export function currentFailures(record: JobRecord): ScannedJob["failures"] {
+  if (record.index !== "failed" && !isBackingOff(record)) return [];
+  // A thrown value that is not an error leaves no reason.
+  const error = lastErrorOf(record) ?? { name: "Error", message: "" };
+  return [{ error, firstAt: failedAt(record), lastAt: failedAt(record) }];
+}
+
+function failedAt({ finishedOn, position = "", delay }: JobRecord): number {
+  return finishedOn ?? numberAt(position, 0) - Math.ceil(delay);
 }
 
 /** BullMQ keeps the message of the last error, and the stacks of those errors that had one. */
@@ -59,7 +80,7 @@ export function lastErrorOf(record: JobRecord): JobError | undefined {
 
 /** BullMQ stores the times of the latest attempt only. Earlier ones are numbered back from it. */
 export function attemptsOf(record: JobRecord): AttemptInfo[] {
-  const { index, attemptsMade = 0, processedOn, finishedOn, position = "", delay } = record;
+  const { index, attemptsMade = 0, processedOn, finishedOn } = record;
   const errors = stacksOf(record).map(errorOfStack);
   const last = lastErrorOf(record);
   if (last !== undefined) errors.splice(errors.length - Number("stack" in last), 1, last);
@@ -69,8 +90,7 @@ export function attemptsOf(record: JobRecord): AttemptInfo[] {
     const attempt = failed - kept.length + at + 1;
     if (attempt < failed || !(index === "failed" || isBackingOff(record)))
       return { attempt, startedAt: undefined, endedAt: undefined, error };
-    const endedAt = finishedOn ?? numberAt(position, 0) - Math.ceil(delay);
-    return { attempt, startedAt: processedOn, endedAt, error };
+    return { attempt, startedAt: processedOn, endedAt: failedAt(record), error };
   });
   if (index !== "active" && index !== "completed") return attempts;
   const latest = { attempt: failed + 1, startedAt: processedOn, endedAt: finishedOn };

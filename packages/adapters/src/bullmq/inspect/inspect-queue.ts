@@ -2,19 +2,31 @@ import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOneOf } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { isListOptions, type QueueInspector, readHistory } from "@d-engine/jobs/internal";
+import {
+  checkFailures,
+  checkListFilter,
+  declareSearch,
+  groupFailures,
+  isListOptions,
+  type QueueInspector,
+  readHistory,
+  searchJobs,
+  selectionOf,
+} from "@d-engine/jobs/internal";
 import { historySourceOf } from "../history-source.js";
 import { DEFAULT_PREFIX, listedName, QueueKeys } from "../queue-keys.js";
 import { QueueReader } from "./queue-reader.js";
-import { inspectJob, listJobs } from "./read-jobs.js";
+import { inspectJob, listJobs, loadPage } from "./read-jobs.js";
 import { readStatus, STATES } from "./read-status.js";
 import { Repairs } from "./repairs.js";
+import { sourceOf } from "./source-of.js";
 
 const isName = checkOf("a string that is not empty", (value) => {
   return typeof value === "string" && value !== "";
 });
 const isState = isOneOf(...STATES);
 const checkQueue = declareCall("inspectQueue", { client: isClient, name: isName });
+const checkSearch = declareSearch(isState);
 const checkList = declareCall("list", { state: isState, options: isListOptions });
 
 /**
@@ -37,7 +49,7 @@ const checkList = declareCall("list", { state: isState, options: isListOptions }
  * await mails.retryAll();
  * @throws EngineError `INVALID_REQUEST` if the name is empty or too long
  */
-export function inspectQueue(client: EngineClient, name: string): QueueInspector {
+export function inspectQueue(client: EngineClient, name: string): Required<QueueInspector> {
   checkQueue({ client, name });
   const queue = new QueueKeys(name.includes(":") ? name : `${DEFAULT_PREFIX}:${name}`);
   const listed = listedName(queue.qualifiedName);
@@ -48,7 +60,8 @@ export function inspectQueue(client: EngineClient, name: string): QueueInspector
     status: () => readStatus(reader, listed),
     async list(state, options) {
       checkList({ state, options });
-      const { limit, after, explain, group, ...bounds } = options ?? {};
+      checkListFilter(state, options);
+      const { limit, after, explain, group, only, failure, ...bounds } = options ?? {};
       if ((group ?? undefined) !== undefined)
         throw new EngineError(
           "INVALID_REQUEST",
@@ -57,13 +70,27 @@ export function inspectQueue(client: EngineClient, name: string): QueueInspector
       return await listJobs(new QueueReader(client, queue, bounds), state, options ?? {});
     },
     inspect: withId("inspect", (id) => inspectJob(reader, id)),
+    async failures(options) {
+      checkFailures(options);
+      const { limit, ...bounds } = options ?? {};
+      return await groupFailures(sourceOf(new QueueReader(client, queue, bounds)), limit);
+    },
+    async search(text, options) {
+      checkSearch({ text, options });
+      const { state, limit, after, explain, ...bounds } = options ?? {};
+      const bounded = new QueueReader(client, queue, bounds);
+      return await searchJobs(sourceOf(bounded), text, options ?? {}, (matches) =>
+        loadPage(bounded, matches, { state, explain }),
+      );
+    },
     history: () => readHistory(historySourceOf(client, queue)),
     retry: withId("retry", (id) => repairs.retry(id)),
     runNow: withId("runNow", (id) => repairs.runNow(id)),
     cancel: withId("cancel", (id) => repairs.remove("cancel", id)),
     remove: withId("remove", (id) => repairs.remove("remove", id)),
-    retryAll: () => repairs.retryAll(),
-    runAllNow: () => repairs.runAllNow(),
+    retryAll: async (options?: unknown) => await repairs.retryAll(selectionOf("retryAll", options)),
+    runAllNow: async (options?: unknown) =>
+      await repairs.runAllNow(selectionOf("runAllNow", options)),
     async removeAll(state) {
       isState(state, "removeAll", "state");
       return await repairs.removeAll(state);

@@ -14,6 +14,8 @@ import { textOf } from "../store/cache.js";
 
 /** A job can take 2 MiB, and its index key does not say how much, so only a few are read at once. */
 export const JOBS_PER_READ = 8;
+/** A page ends after this much data. */
+export const PAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Linearizable reads of one queue. Unlike a `Batcher`, it never sends a transaction. */
 export class QueueReader {
@@ -54,8 +56,12 @@ export class QueueReader {
   }
 
   /** Reads keys at one revision. */
+  values(keys: readonly string[]): Promise<(Uint8Array | undefined)[]> {
+    return this.client.getMulti(keys, this.#options);
+  }
+
   async texts(keys: readonly string[]): Promise<(string | undefined)[]> {
-    const values = await this.client.getMulti(keys, this.#options);
+    const values = await this.values(keys);
     return values.map((value) => value && textOf(value));
   }
 }

@@ -1,4 +1,3 @@
-import { EngineError } from "@d-engine/core";
 import type { JobReason, ListOptions } from "@d-engine/jobs";
 import {
   type Capacity,
@@ -11,16 +10,19 @@ import {
   type InspectedJob,
   type InspectedState,
   lostWorkerReason,
+  type Matches,
   overdueReason,
+  selectJobs,
 } from "@d-engine/jobs/internal";
 import { dataMissing } from "../errors.js";
 import type { JobRecord } from "../jobs/job-record.js";
 import { logKey } from "../jobs/logs.js";
-import { endOf, entriesOf } from "../store/cache.js";
+import { entriesOf } from "../store/cache.js";
 import { attemptsOf, describeJob, isBackingOff } from "./describe-job.js";
-import { JOBS_PER_READ, type QueueReader } from "./queue-reader.js";
+import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.js";
 import { readChildren } from "./read-children.js";
 import { readCapacity } from "./read-status.js";
+import { sourceOf } from "./source-of.js";
 
 interface Found {
   readonly job: InspectedJob;
@@ -28,30 +30,45 @@ interface Found {
   readonly bytes: number;
 }
 
-const pageBytesMax = 2 * 1024 * 1024;
+interface Page {
+  readonly jobs: InspectedJob[];
+  readonly next: string | undefined;
+}
+
 const logLinesMax = 100;
 
 export async function listJobs(
   reader: QueueReader,
   state: InspectedState,
-  { limit, after, explain }: Pick<ListOptions, "limit" | "after" | "explain">,
-): Promise<{ jobs: InspectedJob[]; next: string | undefined }> {
-  const { root } = reader.queue;
-  const { span, order } = pageOf(reader, state, after ?? undefined);
-  const page = await reader.range(span, { order, limit: limit ?? 100 });
-  const entries = entriesOf(page);
+  options: ListOptions,
+): Promise<Page> {
+  const { limit, after, explain, only, failure } = options;
+  const source = sourceOf(reader);
+  if ((state === "delayed" || state === "failed") && (only || failure))
+    return await loadPage(reader, await selectJobs(source, state, options), { state, explain });
+  const { entries, count } = await source.page(state, after ?? undefined, limit ?? 100);
+  const next = entries.length < count ? entries.at(-1)?.cursor : undefined;
+  return await loadPage(reader, { entries, next }, { state, explain });
+}
+
+/** Reads as many of the jobs as fit on a page. With a state, it leaves out those that have left it. */
+export async function loadPage(
+  reader: QueueReader,
+  { entries, next: afterAll }: Matches,
+  { state, explain }: { state: InspectedState | undefined; explain: boolean | undefined },
+): Promise<Page> {
   const found: Found[] = [];
   let [taken, bytes] = [0, 0];
-  while (taken < entries.length && bytes < pageBytesMax) {
+  while (taken < entries.length && bytes < PAGE_BYTES_MAX) {
     const part = entries.slice(taken, taken + JOBS_PER_READ);
-    for (const one of await Promise.all(part.map(({ text }) => readJob(reader, text)))) {
-      if (bytes >= pageBytesMax) break;
+    for (const one of await Promise.all(part.map(({ id }) => readJob(reader, id)))) {
+      if (bytes >= PAGE_BYTES_MAX) break;
       taken += 1;
       bytes += one?.bytes ?? 0;
-      if (one?.job.state === state) found.push(one);
+      if (one && one.job.state === (state ?? one.job.state)) found.push(one);
     }
   }
-  const next = taken < page.count ? entries[taken - 1]?.key.slice(root.length) : undefined;
+  const next = taken < entries.length ? entries[taken - 1]?.cursor : afterAll;
   if (!explain || found.length === 0) return { jobs: found.map(({ job }) => job), next };
   const capacity = await readCapacity(reader);
   const jobs = found.map(async (one) => withReason(one.job, await reasonOf(reader, one, capacity)));
@@ -76,20 +93,6 @@ export async function inspectJob(
       : await reasonOf(reader, found, capacity);
   const steps = children === undefined ? [] : [children.step];
   return { ...withReason(job, reason), attemptLog: attemptsOf(record), steps, logs };
-}
-
-function pageOf(reader: QueueReader, state: InspectedState, after: string | undefined) {
-  const prefix = reader.index(state);
-  const order = state === "completed" || state === "failed" ? "descending" : "ascending";
-  const span = { start: prefix, end: endOf(prefix) };
-  if (after === undefined) return { span, order } as const;
-  const key = reader.queue.root + after;
-  if (!key.startsWith(prefix) || key === prefix) {
-    const message = `list: after must be the next of an earlier page of ${state} jobs`;
-    throw new EngineError("INVALID_REQUEST", message);
-  }
-  const rest = order === "ascending" ? { start: `${key}\0` } : { end: key };
-  return { span: { ...span, ...rest }, order } as const;
 }
 
 async function readJob(reader: QueueReader, id: string): Promise<Found | undefined> {

@@ -2,15 +2,18 @@ import type { JobReason, QueueStatus, WorkerInfo } from "@d-engine/jobs";
 import {
   type Capacity,
   capacityReason,
+  countBackingOff,
   type InspectedState,
   numberAt,
   readWorkers,
 } from "@d-engine/jobs/internal";
+import type { JobRecord } from "../jobs/job-record.js";
 import { isReversed, laneOf, readySince } from "../jobs/ready-position.js";
 import { type Meta, type RateWindow, rateOf } from "../queue-meta.js";
-import { endOf } from "../store/cache.js";
+import { endOf, entriesOf } from "../store/cache.js";
 import { parsed } from "../store/reads.js";
 import type { QueueReader } from "./queue-reader.js";
+import { sourceOf } from "./source-of.js";
 
 export const STATES = [
   "waiting",
@@ -50,7 +53,23 @@ export async function readStatus(
   const reason: JobReason | undefined = hasWork ? capacityReason(capacity) : undefined;
   const limits = { concurrency, rate, groupConcurrency: null, jobsMax: null };
   const times = { oldestWaitingAt, lastFailedAt };
-  return { name, counts, isPaused, workerCount, workers, limits, ...times, reason };
+  const [backoffs, longestRunning] = await Promise.all([
+    countBackingOff(sourceOf(reader), counts.delayed),
+    counts.active === 0 ? undefined : readLongestRunning(reader),
+  ]);
+  const details = { ...backoffs, ...(longestRunning && { longestRunning }) };
+  return { name, counts, isPaused, workerCount, workers, limits, ...times, reason, ...details };
+}
+
+async function readLongestRunning(reader: QueueReader): Promise<QueueStatus["longestRunning"]> {
+  const { queue } = reader;
+  // A position has the last revision that its worker has seen, which may be long before the claim.
+  const oldest = { orderBy: "createRevision", limit: 1 } as const;
+  const id = entriesOf(await reader.range({ prefix: queue.index.active }, oldest))[0]?.text;
+  if (id === undefined) return undefined;
+  const record = parsed<JobRecord>((await reader.texts([queue.of("job", id)]))[0]);
+  const startedAt = record?.index === "active" ? record.processedOn : undefined;
+  return startedAt === undefined ? undefined : { id, startedAt };
 }
 
 /** Reads all that decides whether the queue can start a job. */

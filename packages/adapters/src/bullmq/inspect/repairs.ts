@@ -1,5 +1,6 @@
 import { EngineError, isEngineError } from "@d-engine/core";
-import type { InspectedState } from "@d-engine/jobs/internal";
+import type { RetryAllOptions, RunAllNowOptions } from "@d-engine/jobs";
+import { type InspectedState, isMarkedBackoff, kindOf } from "@d-engine/jobs/internal";
 import type { JobsOptions } from "bullmq";
 import { isJobElsewhere } from "../errors.js";
 import { emit } from "../events.js";
@@ -11,9 +12,16 @@ import { setPaused } from "../queue-meta.js";
 import { removeFamily } from "../remove-family.js";
 import { type Batcher, batcherOf } from "../store/batcher.js";
 import { endOf, entriesOf, textOf } from "../store/cache.js";
+import { currentFailures, isBackingOff } from "./describe-job.js";
 import type { QueueReader } from "./queue-reader.js";
 
 const jobsPerStep = 250;
+
+interface BulkHooks {
+  /** A job whose index key fails this test is not even read. */
+  readonly mayApply?: (key: string) => boolean;
+  readonly afterChanges?: (count: number) => Promise<void>;
+}
 
 /** An operator's changes to a queue, made with the operations that BullMQ's own calls use. */
 export class Repairs {
@@ -48,12 +56,16 @@ export class Repairs {
     throw refusal ?? locked(call, `job ${JSON.stringify(id)} or one of its children`);
   }
 
-  retryAll(): Promise<number> {
-    return this.#each("retryAll", "failed", retry);
+  retryAll({ failure }: RetryAllOptions): Promise<number> {
+    return this.#each("retryAll", "failed", (job) => isInGroup(job, failure) && retry(job));
   }
 
-  runAllNow(): Promise<number> {
-    return this.#each("runAllNow", "delayed", promote);
+  runAllNow({ only, failure }: RunAllNowOptions): Promise<number> {
+    if (!only && !failure) return this.#each("runAllNow", "delayed", promote);
+    const endBackoff = (job: StoredJob) =>
+      isBackingOff(job.record) && isInGroup(job, failure) && promote(job);
+    const mayApply = (key: string) => isMarkedBackoff(key) !== false;
+    return this.#each("runAllNow", "delayed", endBackoff, { mayApply });
   }
 
   /** Works like `queue.clean`. It fails only if it has had to spare every job. */
@@ -68,7 +80,7 @@ export class Repairs {
     };
     const announce = (count: number) =>
       store.move(queue, (draft) => emit(draft, queue, { event: "cleaned", count }));
-    const count = await this.#each(call, state, removeUnlessSpared, announce);
+    const count = await this.#each(call, state, removeUnlessSpared, { afterChanges: announce });
     if (count === 0 && refusal !== undefined) throw refusal;
     return count;
   }
@@ -98,16 +110,18 @@ export class Repairs {
     call: string,
     state: InspectedState,
     change: (job: StoredJob) => unknown,
-    afterChanges?: (count: number) => Promise<void>,
+    { afterChanges, mayApply = () => true }: BulkHooks = {},
   ): Promise<number> {
     await this.#requireQueue(call);
     let count = 0;
     try {
       for await (const entries of this.#pages(state)) {
         const outcomes = await Promise.allSettled(
-          entries.map(({ key, text }) =>
-            this.#change(text, (job) => job.isAt(key) && change(job) !== false),
-          ),
+          entries
+            .filter(({ key }) => mayApply(key))
+            .map(({ key, text }) =>
+              this.#change(text, (job) => job.isAt(key) && change(job) !== false),
+            ),
         );
         count += outcomes.filter((one) => one.status === "fulfilled" && one.value).length;
         const errors = outcomes.flatMap((one) => (one.status === "rejected" ? [one.reason] : []));
@@ -134,6 +148,11 @@ export class Repairs {
       start = more ? `${textOf(entries.at(-1)!.key)}\0` : endOf(prefix);
     }
   }
+}
+
+/** Without a `failure`, every job is in the group. */
+function isInGroup({ record }: StoredJob, failure: string | undefined): boolean {
+  return !failure || currentFailures(record).some(({ error }) => kindOf(error).key === failure);
 }
 
 /** Does what `job.retry()` does. */

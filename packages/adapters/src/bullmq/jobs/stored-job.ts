@@ -1,5 +1,5 @@
 import { dateMsOf } from "@d-engine/coordination/internal";
-import { WORKERS } from "@d-engine/jobs/internal";
+import { delayMark, WORKERS } from "@d-engine/jobs/internal";
 import { refusals } from "../errors.js";
 import { emit, wake } from "../events.js";
 import { numberOf } from "../numbers.js";
@@ -112,12 +112,13 @@ export class StoredJob {
     wake(this.draft, this.queue);
   }
 
-  /** Delays the job until `delay` ms after `timestamp`, and announces that. */
-  delay(timestamp: number, given: number): void {
+  /** Delays the job until `delay` ms after `timestamp`, and announces that. A changed delay is planned. */
+  delay(timestamp: number, given: number, { isBackoff = false } = {}): void {
     const delay = numberOf(given);
     sortKey(delay, "delay");
     const dueAt = timestamp + Math.max(0, delay);
-    this.moveTo("delayed", sortKey(dueAt, "timestamp") + this.draft.newOrder(), { delay });
+    const position = sortKey(dueAt, "timestamp") + this.draft.newOrder() + delayMark(isBackoff);
+    this.moveTo("delayed", position, { delay });
     this.emit("delayed", { delay: dueAt });
     wake(this.draft, this.queue);
   }

@@ -97,7 +97,7 @@ export function postpone(
 ): void {
   checkActive(job, how.token, "moveToDelayed");
   job.update({ ...fitted(job.draft, how.failure), ...(how.isAttempt && oneMoreAttempt(job)) });
-  job.delay(how.now, how.delay);
+  job.delay(how.now, how.delay, { isBackoff: how.isAttempt });
 }
 
 /** Queues an active job again after a failed attempt. */

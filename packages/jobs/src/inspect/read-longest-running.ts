@@ -1,0 +1,17 @@
+import type { QueueStatus } from "../api/inspection-types.js";
+import { type ActiveEntry, parse, textOf } from "../store/job-record.js";
+import type { QueueStore } from "../store/queue-store.js";
+import { readRunningSteps } from "./read-running-steps.js";
+
+/** Finds the oldest claim. The store sorts the claims, of which there is at most one per slot. */
+export async function readLongestRunning(
+  store: QueueStore,
+): Promise<QueueStatus["longestRunning"]> {
+  const prefix = store.keys.actives;
+  const [claim] = (await store.read({ prefix }, { orderBy: "createRevision", limit: 1 })).entries;
+  if (claim === undefined) return undefined;
+  const id = textOf(claim.key).slice(prefix.length);
+  const { startedAt } = parse<ActiveEntry>(claim.value);
+  const [step] = (await readRunningSteps(store, id)) ?? [];
+  return { id, startedAt, ...(step && { step: step.name, stepStartedAt: step.startedAt }) };
+}
