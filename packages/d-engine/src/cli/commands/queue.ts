@@ -6,6 +6,7 @@ import type { Finish } from "../finish.js";
 import { readCount } from "../numbers.js";
 import {
   DELETE,
+  narrowed,
   RETRY,
   type RepairOptions,
   RUN_NOW,
@@ -16,6 +17,9 @@ import {
   setPaused,
 } from "../queues/change-jobs.js";
 import type { QueueOptions } from "../queues/find-queue.js";
+import { searchQueue } from "../queues/search-queue.js";
+import { type ShowFailuresOptions, showFailures } from "../queues/show-failures.js";
+import { type ShowOutputOptions, showOutput } from "../queues/show-output.js";
 import {
   listQueues,
   type ShowQueueOptions,
@@ -31,6 +35,11 @@ Examples:
   d-engine queue show mails --state failed --data-dir ./data
   d-engine queue show mails --group customer-7 --data-dir ./data
   d-engine queue show mails receipt-7 --json --data-dir ./data
+  d-engine queue search mails ann@example.com --data-dir ./data
+  d-engine queue output mails receipt-7 --follow --data-dir ./data
+  d-engine queue failures mails --data-dir ./data
+  d-engine queue retry mails --failure f-3c9a1be07d42 --data-dir ./data
+  d-engine queue run mails --only backoff --data-dir ./data
   d-engine queue retry mails --all --data-dir ./data
   d-engine queue run mails receipt-7 --data-dir ./data
   d-engine queue send uploads upload-7 approved '{"by":"ann"}' --data-dir ./data
@@ -39,7 +48,8 @@ Examples:
   d-engine queue remove mails receipt-7 --endpoints 10.0.0.1:9081
 
 list and show say why jobs are not running. TIME is when a job was added, is due, started or finished,
-depending on its state, in UTC. list prints up to 1,000 queues. All commands but send and delete also work
+depending on its state, in UTC. BACKING OFF counts the delayed jobs that wait after a failed attempt; a +
+marks a lower bound. list prints up to 1,000 queues. All commands but output, send and delete also work
 on the queues of the BullMQ backend.
 
 The exit code is 3 if the queue or job does not exist, or if the job is in the wrong state. A change
@@ -60,6 +70,8 @@ export function addQueueCommand(program: Command, io: CliIo, finish: Finish): vo
     queue.command("list").description("print each queue with its jobs by state, and why they wait"),
   ).action((options: RemoteOptions) => finish("reads", options, () => listQueues(options, io)));
   addShow(queue, io, finish);
+  addScans(queue, io, finish);
+  addOutput(queue, io, finish);
   const history =
     "print a queue's finished jobs, depth and waiting time for each minute of the last hour, up to now";
   addRemoteOptions(subcommand(queue, "history", history)).action(
@@ -109,18 +121,74 @@ function addShow(queue: Command, io: CliIo, finish: Finish): void {
       ),
     )
     .option("--group <group>", "list only the jobs of this group")
+    .addOption(
+      new Option(
+        "--only <kind>",
+        "list only the delayed jobs that wait after a failed attempt, or the others",
+      )
+        .choices(["backoff", "planned"])
+        .implies({ state: "delayed" }),
+    )
+    .option("--failure <key>", "list only the jobs with this key of queue failures")
     .option("--limit <count>", "jobs to list per state", readCount, 20)
     .option("--after <cursor>", "with --state, continue where the last list has ended");
   addRemoteOptions(show).action(
     (name: string, id: string | undefined, options: ShowQueueOptions) => {
-      const { state, group, after } = options;
+      const { state, group, only, failure, after } = options;
       if (after !== undefined && state === undefined) show.error("error: --after needs --state");
       if (id === undefined) return finish("reads", options, () => showQueue(name, options, io));
+      if ((only ?? failure) !== undefined)
+        show.error("error: --only and --failure cannot be used with a job id");
       if ((state ?? group) !== undefined || show.getOptionValueSource("limit") !== "default") {
         show.error("error: --state, --group and --limit cannot be used with a job id");
       }
       return finish("reads", options, () => showJob(name, id, options, io));
     },
+  );
+}
+
+function addScans(queue: Command, io: CliIo, finish: Finish): void {
+  const failures = subcommand(
+    queue,
+    "failures",
+    "count the failed and backing-off jobs by step and kind of error",
+  ).option(
+    "--limit <count>",
+    "failed jobs to read, and backing-off jobs, up to 100000",
+    readCount,
+    10_000,
+  );
+  addRemoteOptions(failures).action((name: string, options: ShowFailuresOptions) =>
+    finish("reads", options, () => showFailures(name, options, io)),
+  );
+  const search = subcommand(
+    queue,
+    "search",
+    "find jobs by a text in their id or data, among up to 10,000 at a time",
+  )
+    .argument("<text>", "text to find, in upper or lower case")
+    .addOption(
+      new Option("--state <state>", "search only the jobs in this state").choices(
+        QUEUE_STATES.bullmq,
+      ),
+    )
+    .option("--limit <count>", "jobs to list, up to 1000", readCount, 20)
+    .option("--after <cursor>", "continue where the last search has ended");
+  addRemoteOptions(search).action((name: string, text: string, options: ShowQueueOptions) =>
+    finish("reads", options, () => searchQueue(name, text, options, io)),
+  );
+}
+
+function addOutput(queue: Command, io: CliIo, finish: Finish): void {
+  const output = queue
+    .command("output")
+    .description("print the values that a job has emitted, each with its time and step")
+    .argument("<name>", "name of the queue")
+    .argument("<id>", "job id")
+    .option("-f, --follow", "keep printing until the job has finished", false)
+    .option("--after <cursor>", "continue after the line of --json that has this cursor");
+  addRemoteOptions(output).action((name: string, id: string, options: ShowOutputOptions) =>
+    finish("reads", options, () => showOutput(name, id, options, io)),
   );
 }
 
@@ -130,6 +198,8 @@ const restarts = [
     repair: RETRY,
     description: "put a failed job at the back of its queue, and give it all its attempts again",
     all: "retry every failed job, in the order in which they failed",
+    failure: "retry the failed jobs with this key of queue failures",
+    filters: "--failure",
   },
   {
     verb: "run",
@@ -137,14 +207,17 @@ const restarts = [
     description:
       "end the delay, backoff or sleep of a job; the job keeps its position in its group",
     all: "run every delayed, backing-off or sleeping job now",
+    failure: "end the backoffs with this key of queue failures",
+    filters: "--only or --failure",
   },
 ];
 
 function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
-  for (const { verb, repair, description, all } of restarts) {
+  for (const { verb, repair, description, all, failure, filters } of restarts) {
     const command = subcommand(queue, verb, description)
       .argument("[id]", "job id")
-      .option("--all", all, false);
+      .option("--all", all, false)
+      .option("--failure <key>", failure);
     if (repair === RETRY)
       command.option(
         "--from-step <step>",
@@ -152,19 +225,26 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
         (step: string, before?: string | string[]) =>
           before === undefined ? step : [before, step].flat(),
       );
+    else
+      command.addOption(
+        new Option("--only <kind>", "end every backoff, but no sleep or planned delay").choices([
+          "backoff",
+        ]),
+      );
     addRemoteOptions(command).action(
       (
         name: string,
         id: string | undefined,
         options: RepairOptions & { readonly all: boolean },
       ) => {
-        if (options.all === (id !== undefined))
-          command.error("error: give either a job id or --all");
-        if (options.all && options.fromStep !== undefined)
+        const isBulk = options.all || (options.only ?? options.failure) !== undefined;
+        if (isBulk === (id !== undefined))
+          command.error(`error: give either a job id or --all, or select jobs with ${filters}`);
+        if (isBulk && options.fromStep !== undefined)
           command.error("error: --from-step needs a job id");
         return finish("writes", options, () =>
           id === undefined
-            ? repairAll(repair, name, options, io)
+            ? repairAll(narrowed(repair, options), name, options, io)
             : repairJob(repair, { name, id }, options, io),
         );
       },

@@ -1,6 +1,6 @@
 import { signalValue } from "@d-engine/console/internal";
 import { EngineError } from "@d-engine/core";
-import { queue } from "@d-engine/jobs";
+import { queue, type RunAllNowOptions } from "@d-engine/jobs";
 import type { InspectedState } from "@d-engine/jobs/internal";
 import { canAsk } from "../ask-secret.js";
 import type { CliIo } from "../cli-io.js";
@@ -11,7 +11,7 @@ import { type RemoteOptions, withClient } from "../remote-options.js";
 import { type OpenedQueue, type QueueOptions, withQueue } from "./find-queue.js";
 import { notFound, queueNotFound } from "./job-output.js";
 
-export interface RepairOptions extends QueueOptions {
+export interface RepairOptions extends QueueOptions, RunAllNowOptions {
   readonly yes?: boolean;
   readonly fromStep?: string | readonly string[];
 }
@@ -44,6 +44,20 @@ export const RUN_NOW: JobRepair = {
   one: "runNow",
   all: ({ jobs }) => jobs.runAllNow(),
 };
+
+/** Limits `RETRY` or `RUN_NOW` to the jobs that `--only` or `--failure` select. */
+export function narrowed(repair: JobRepair, { only, failure }: RunAllNowOptions): Repair {
+  if ((only ?? failure) === undefined) return repair;
+  const group = failure === undefined ? {} : { failure };
+  const such = failure === undefined ? "" : "such ";
+  return repair === RETRY
+    ? { ...repair, kind: `${such}failed job`, all: ({ jobs }) => jobs.retryAll(group) }
+    : {
+        ...repair,
+        kind: `${such}backing-off job`,
+        all: ({ jobs }) => jobs.runAllNow({ only: "backoff", ...group }),
+      };
+}
 
 export const DELETE: Repair = {
   done: "removed",

@@ -2,7 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import { inspectorOf, type QueueRef } from "@d-engine/console/internal";
 import { recipePrefix } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
-import type { QueueInspector } from "@d-engine/jobs/internal";
+import type { FullInspector } from "@d-engine/jobs/internal";
 import { type RemoteOptions, withClient } from "../remote-options.js";
 
 export interface QueueOptions extends RemoteOptions {
@@ -12,7 +12,7 @@ export interface QueueOptions extends RemoteOptions {
 export interface OpenedQueue {
   readonly client: EngineClient;
   readonly ref: QueueRef;
-  readonly jobs: QueueInspector;
+  readonly jobs: FullInspector;
   readonly exists: boolean;
 }
 
@@ -27,7 +27,7 @@ export function withQueue<Result>(
     return await use({
       client,
       ref,
-      jobs: inspectorOf(client, ref),
+      jobs: inspectorOf(client, ref) as FullInspector,
       exists: await exists(client, ref),
     });
   });

@@ -1,5 +1,5 @@
 import type { AttemptInfo, JobError, StepInfo } from "@d-engine/jobs";
-import { type InspectedDetails, startedAttempts } from "@d-engine/jobs/internal";
+import { counted, type InspectedDetails, startedAttempts } from "@d-engine/jobs/internal";
 import { table, timeCell } from "../listings/table.js";
 import {
   durationCell,
@@ -7,6 +7,7 @@ import {
   fieldLines,
   jsonJob,
   jsonTime,
+  runningStepText,
   shortened,
   workerText,
 } from "./job-output.js";
@@ -27,10 +28,12 @@ export function jobLines(job: InspectedDetails): string[] {
     ["finished", timeCell(job.finishedAt ?? null)],
     ["parent", job.parent && `${job.parent.id} in queue ${JSON.stringify(job.parent.queue)}`],
     ["worker", job.worker && workerText(job.worker)],
+    ...(job.runningSteps ?? []).map((step) => ["running", runningStepText(step)] as const),
     ...job.attemptLog
       .filter(({ error }) => error)
       .slice(0, -1)
       .flatMap(earlierFailure),
+    ...failedSteps(job).map((text) => ["failed step", text] as const),
     ["last error", errorText(job.error)],
     ...traceOf(job.error),
     ...(job.logs ?? []).map((line) => ["log", line] as const),
@@ -42,12 +45,26 @@ export function jobLines(job: InspectedDetails): string[] {
   return [...fields, ...values, ...(hasTimeline ? ["", ...timelineTable(job)] : [])];
 }
 
+/** Names the steps that back off, and that of the last error unless it has succeeded since. */
+function failedSteps({ error, steps }: InspectedDetails): string[] {
+  const byName = new Map(
+    steps.filter(({ kind }) => kind === "step").map((step) => [step.name, step]),
+  );
+  const backingOff = [...byName.values()].filter((step) => step.state === "waiting" && step.error);
+  return [...new Set([...backingOff.map(({ name }) => name), error?.step])].flatMap((name) => {
+    if (name === undefined || byName.get(name)?.state === "done") return [];
+    const attempts = byName.get(name)?.attempts;
+    return attempts === undefined ? name : `${name}, after ${counted(attempts, "attempt")}`;
+  });
+}
+
 function earlierFailure({ attempt, endedAt, error }: AttemptInfo) {
   const when = endedAt === undefined ? "" : ` at ${timeCell(endedAt)}`;
+  const where = error?.step === undefined ? "" : ` in step "${error.step}"`;
   return [
     [
       `attempt ${attempt}`.padEnd(String(attempt).length + 9),
-      `failed${when}: ${errorText(error)}`,
+      `failed${where}${when}: ${errorText(error)}`,
     ] as const,
     ...traceOf(error),
   ];
@@ -59,34 +76,51 @@ function traceOf(error: JobError | undefined) {
 }
 
 /** Lists the attempts, steps and children in the order in which they started. */
-function timelineTable({ attemptLog, steps, state }: InspectedDetails): string[] {
+function timelineTable({
+  attemptLog,
+  steps,
+  state,
+  runningSteps = [],
+}: InspectedDetails): string[] {
   const times = (from: number | undefined, to: number | undefined) => [
     timeCell(from ?? null),
     durationCell(from === undefined || to === undefined ? undefined : to - from),
   ];
   const attempts = attemptLog.map(({ attempt, startedAt, endedAt, error }) => {
     const title = ["attempt", String(attempt), error === undefined ? state : "failed"];
-    const rows = [[...title, ...times(startedAt, endedAt), shortened(errorText(error))]];
+    const rows = [[...title, ...times(startedAt, endedAt), "", shortened(errorText(error))]];
     return { at: startedAt ?? endedAt ?? 0, rows };
   });
-  const parts = steps.map((step) => {
-    const { kind, name, startedAt, endedAt, children } = step;
-    const childRows = (children?.jobs ?? []).map((child) => [
-      ...["    child", `${child.id} in ${child.queue}`, child.state],
-      ...times(startedAt, child.endedAt),
-      shortened(errorText(child.error)),
-    ]);
-    const own = [
-      `  ${step.isMessage ? "message" : kind}`,
-      name,
-      step.state,
-      ...times(startedAt, endedAt),
-      outcomeOf(step),
-    ];
-    return { at: startedAt ?? endedAt ?? 0, rows: [own, ...childRows] };
-  });
-  const rows = [...attempts, ...parts].sort((a, b) => a.at - b.at).flatMap((one) => one.rows);
-  return table(["KIND", "NAME", "STATE", "STARTED", "TOOK", "OUTCOME"], rows);
+  const running = runningSteps.map(({ name, startedAt, attempt }) => ({
+    at: startedAt,
+    rows: [["  step", name, "running", ...times(startedAt, undefined), String(attempt)]],
+  }));
+  const isRunning = ({ name, state }: StepInfo) =>
+    state === "waiting" && runningSteps.some((one) => one.name === name);
+  const parts = steps
+    .filter((step) => !isRunning(step))
+    .map((step) => {
+      const { kind, name, startedAt, endedAt, children } = step;
+      const childRows = (children?.jobs ?? []).map((child) => [
+        ...["    child", `${child.id} in ${child.queue}`, child.state],
+        ...times(startedAt, child.endedAt),
+        "",
+        shortened(errorText(child.error)),
+      ]);
+      const own = [
+        `  ${step.isMessage ? "message" : kind}`,
+        name,
+        step.state,
+        ...times(startedAt, endedAt),
+        String(step.attempts ?? ""),
+        outcomeOf(step),
+      ];
+      return { at: startedAt ?? endedAt ?? 0, rows: [own, ...childRows] };
+    });
+  const rows = [...attempts, ...parts, ...running]
+    .sort((a, b) => a.at - b.at)
+    .flatMap((one) => one.rows);
+  return table(["KIND", "NAME", "STATE", "STARTED", "TOOK", "ATTEMPTS", "OUTCOME"], rows);
 }
 
 function outcomeOf({ state, until, result, error, children }: StepInfo): string {

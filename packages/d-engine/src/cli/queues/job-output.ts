@@ -9,6 +9,10 @@ import { visibleLine } from "../printable.js";
 /** Maximum length of a job's data or error in a table. */
 const cellChars = 60;
 
+export function print(lines: readonly string[], io: CliIo): void {
+  io.out(`${lines.join("\n")}\n`);
+}
+
 /** Reports that `what` does not exist in the queue `name`. */
 export function notFound(name: string, what: string, io: CliIo): ExitCode {
   io.err(`d-engine: queue ${JSON.stringify(name)} has no ${what}`);
@@ -40,6 +44,10 @@ export function jsonJob(job: InspectedJob): object {
     error: job.error ?? null,
     result: job.result ?? null,
     reason: jsonReason(job.reason),
+    runningSteps: job.runningSteps?.map((step) => ({
+      ...step,
+      startedAt: jsonTime(step.startedAt),
+    })),
   };
 }
 
@@ -53,6 +61,7 @@ export function jobTable(jobs: readonly InspectedJob[]): string[] {
     "GROUP",
     ...PROCESS_TITLES,
     "DATA",
+    "FAILED STEP",
     "LAST ERROR",
     "WHY",
   ];
@@ -64,11 +73,31 @@ export function jobTable(jobs: readonly InspectedJob[]): string[] {
     job.group ?? "",
     ...processCells(job.worker?.process ?? null),
     shortened(JSON.stringify(job.data) ?? ""),
+    failedStepCell(job.error),
     shortened([errorText(job.error), ...causesOf(job).slice(-1)].join("; ")),
     // The error says why a job has failed.
-    job.state === "failed" ? "" : (job.reason?.message ?? ""),
+    job.state === "failed" ? "" : (job.reason?.message ?? runningText(job)),
   ]);
   return table(titles, rows);
+}
+
+function failedStepCell(error: JobError | undefined): string {
+  if (error?.step === undefined) return "";
+  return shortened(error.step) + (error.stepAttempt ? ` (attempt ${error.stepAttempt})` : "");
+}
+
+function runningText({ runningSteps: [first, ...others] = [] }: InspectedJob): string {
+  if (first === undefined) return "";
+  const more = others.length === 0 ? "" : `, and ${others.length} more`;
+  return `It is running ${runningStepText(first)}${more}.`;
+}
+
+export function runningStepText({
+  name,
+  startedAt,
+  attempt,
+}: NonNullable<InspectedJob["runningSteps"]>[number]): string {
+  return `step "${name}" (attempt ${attempt}, since ${timeCell(startedAt)})`;
 }
 
 const timeFields = {

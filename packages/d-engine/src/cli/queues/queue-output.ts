@@ -20,23 +20,28 @@ const REMEDIES: Partial<Record<JobReason["kind"], string>> = {
 export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boolean): string[] {
   const kind = queues[0]?.kind ?? "jobs";
   const states = QUEUE_STATES[kind];
-  const rows = queues.map(({ name, counts, workerCount, oldestWaitingAt, isPaused, reason }) => [
-    name,
-    ...states.map((state) => String(counts[state])),
-    String(workerCount),
-    timeCell(oldestWaitingAt ?? null),
-    isPaused ? "yes" : "",
-    (withReasons && reason?.message) || "",
+  const rows = queues.map((queue) => [
+    queue.name,
+    ...states.map((state) => String(queue.counts[state])),
+    String(queue.workerCount),
+    queue.isBackingOffPartial ? `${queue.backingOff}+` : String(queue.backingOff || ""),
+    timeCell(queue.oldestWaitingAt ?? null),
+    queue.isPaused ? "yes" : "",
+    (withReasons && queue.reason?.message) || "",
   ]);
   const titles = [
     kind === "jobs" ? "NAME" : "BULLMQ QUEUE",
     ...states.map((state) => state.toUpperCase()),
   ];
-  return table([...titles, "WORKERS", "WAITING SINCE", "PAUSED", "WHY JOBS WAIT"], rows);
+  return table(
+    [...titles, "WORKERS", "BACKING OFF", "WAITING SINCE", "PAUSED", "WHY JOBS WAIT"],
+    rows,
+  );
 }
 
 /** Formats why a queue's jobs wait, its limits and its workers. */
-export function queueLines({ reason, limits, workers, workerCount }: AnyQueueStatus): string[] {
+export function queueLines(status: AnyQueueStatus): string[] {
+  const { reason, limits, workers, workerCount, counts, backingOff } = status;
   const { concurrency, rate, groupConcurrency, jobsMax } = limits;
   const all = [
     `concurrency ${concurrency ?? "unlimited"}`,
@@ -52,16 +57,48 @@ export function queueLines({ reason, limits, workers, workerCount }: AnyQueueSta
   return fieldLines([
     ["why", reason?.message],
     ["to fix it", reason && REMEDIES[reason.kind]],
+    [
+      "failures",
+      counts.failed || backingOff ? 'run "d-engine queue failures" to see their causes' : "",
+    ],
+    ["longest run", longestRunText(status)],
     ["limits", all.join(", ")],
     ...shown,
     ["", more],
   ]);
 }
 
+function longestRunText({ longestRunning }: AnyQueueStatus): string | undefined {
+  if (longestRunning === undefined) return undefined;
+  const { id, startedAt, step, stepStartedAt = null } = longestRunning;
+  const job = `job "${id}" since ${timeCell(startedAt)}`;
+  return step === undefined ? job : `${job}, in step "${step}" since ${timeCell(stepStartedAt)}`;
+}
+
 export function jsonQueue(status: AnyQueueStatus): object {
-  const { name, isPaused, counts, workerCount, workers, limits, reason } = status;
+  const {
+    name,
+    isPaused,
+    counts,
+    workerCount,
+    workers,
+    limits,
+    reason,
+    longestRunning: run,
+  } = status;
   return {
     ...{ name, paused: isPaused, counts, workers: workerCount, workerList: workers, limits },
+    backingOff: status.backingOff,
+    backingOffPartial: status.isBackingOffPartial ?? false,
+    longestRunning:
+      run === undefined
+        ? null
+        : {
+            id: run.id,
+            startedAt: jsonTime(run.startedAt),
+            step: run.step ?? null,
+            stepStartedAt: jsonTime(run.stepStartedAt),
+          },
     waitingSince: jsonTime(status.oldestWaitingAt),
     lastFailedAt: jsonTime(status.lastFailedAt),
     reason: jsonReason(reason),

@@ -11,13 +11,15 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
 import { type QueueOptions, withQueue } from "./find-queue.js";
 import { jobLines, jsonDetails } from "./job-details.js";
-import { jobTable, jsonJob, notFound, queueNotFound } from "./job-output.js";
+import { jobTable, jsonJob, notFound, print, queueNotFound } from "./job-output.js";
 import { historyTable, jsonMinute, jsonQueue, queueLines, queueTable } from "./queue-output.js";
 
 export interface ShowQueueOptions extends QueueOptions {
   readonly state?: InspectedState;
   readonly limit: number;
   readonly group?: string;
+  readonly only?: "backoff" | "planned";
+  readonly failure?: string;
   readonly after?: string;
 }
 
@@ -51,12 +53,13 @@ export async function listQueues(options: RemoteOptions, io: CliIo): Promise<Exi
 }
 
 export function showQueue(name: string, options: ShowQueueOptions, io: CliIo): Promise<ExitCode> {
-  const { state, limit } = options;
+  const { state, limit, failure } = options;
   return withQueue(name, options, async ({ client, ref, jobs: source }) => {
     const found = await readQueueStatus(client, ref);
     if (found === undefined) return queueNotFound(name, io);
     const pages = [];
-    for (const one of state === undefined ? QUEUE_STATES[ref.kind] : [state])
+    const all = failure === undefined ? QUEUE_STATES[ref.kind] : (["delayed", "failed"] as const);
+    for (const one of state === undefined ? all : [state])
       pages.push(await readJobs(source, one, options));
     const listed = pages.flatMap((page) => page.jobs);
     const hinted = await misspellingHint(client, ref, [found]);
@@ -91,7 +94,7 @@ export function showQueue(name: string, options: ShowQueueOptions, io: CliIo): P
 async function readJobs(
   source: QueueInspector,
   state: InspectedState,
-  { limit, group, after }: ShowQueueOptions,
+  { limit, group, only, failure, after }: ShowQueueOptions,
 ) {
   const jobs: InspectedJob[] = [];
   let next = after;
@@ -99,6 +102,8 @@ async function readJobs(
     const size = Math.min(limit - jobs.length, pageJobsMax);
     const selection = {
       ...(group !== undefined && { group }),
+      ...(only !== undefined && { only }),
+      ...(failure !== undefined && { failure }),
       ...(next !== undefined && { after: next }),
     };
     const page = await source.list(state, { limit: size, explain: true, ...selection });
@@ -133,8 +138,4 @@ export function showHistory(name: string, options: QueueOptions, io: CliIo): Pro
     );
     return EXIT.ok;
   });
-}
-
-function print(lines: readonly string[], io: CliIo): void {
-  io.out(`${lines.join("\n")}\n`);
 }

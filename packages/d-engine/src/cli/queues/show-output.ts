@@ -1,0 +1,63 @@
+import { EngineError, isEngineError } from "@d-engine/core";
+import { type OutputEvent, queue } from "@d-engine/jobs";
+import type { CliIo } from "../cli-io.js";
+import { EXIT, type ExitCode } from "../exit-codes.js";
+import { timeCell } from "../listings/table.js";
+import { visibleLine } from "../printable.js";
+import type { RemoteOptions } from "../remote-options.js";
+import { untilStopped } from "../until-stopped.js";
+import { withQueue } from "./find-queue.js";
+import { jsonTime, notFound, print } from "./job-output.js";
+
+export interface ShowOutputOptions extends RemoteOptions {
+  readonly follow: boolean;
+  readonly after?: string;
+}
+
+/** Prints what a job has emitted, one value per line. */
+export function showOutput(
+  name: string,
+  id: string,
+  options: ShowOutputOptions,
+  io: CliIo,
+): Promise<ExitCode> {
+  const { follow, after, json } = options;
+  return withQueue(name, options, ({ client, ref }) => {
+    if (ref.kind !== "jobs")
+      throw new EngineError(
+        "INVALID_REQUEST",
+        'jobs of BullMQ have no output; "queue show" prints their logs',
+      );
+    return untilStopped(io, async (signal) => {
+      try {
+        for await (const event of queue(client, name).output(id, { after, follow, signal })) {
+          print([json ? jsonLine(event) : textLine(event)], io);
+          await io.flushed();
+        }
+        return EXIT.ok;
+      } catch (error) {
+        if (!isEngineError(error, "KEY_NOT_FOUND")) throw error;
+        return notFound(name, `job ${JSON.stringify(id)}`, io);
+      }
+    });
+  });
+}
+
+/** Only the line of a value starts with a time, so no value can imitate a restart. */
+function textLine(event: OutputEvent): string {
+  const step = event.step === undefined ? undefined : visibleLine(event.step);
+  if (event.kind === "restart")
+    return `-- ${step === undefined ? "the job" : `step "${step}"`} has started over`;
+  if (event.kind === "dropped") {
+    const why =
+      event.reason === "limit" ? "the output has reached its limit" : "the store refused them";
+    return `-- values are missing, because ${why}`;
+  }
+  const { at, value } = event;
+  const text = typeof value === "string" ? visibleLine(value) : JSON.stringify(value);
+  return `${timeCell(at)}  ${step ?? "-"}  ${text}`;
+}
+
+function jsonLine(event: OutputEvent): string {
+  return JSON.stringify({ ...event, step: event.step ?? null, at: jsonTime(event.at) });
+}
