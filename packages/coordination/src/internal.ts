@@ -4,6 +4,7 @@ export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
 export { newFrame, Task, underLock, withoutTaskFrames } from "./internal/call-frames.js";
 export { CopyGroup } from "./internal/copy-group.js";
 export { atDate } from "./internal/date-alarm.js";
+export { addDuration, countsIn, DURATION_BOUNDS_MS, type Durations } from "./internal/durations.js";
 export {
   isFrameworkBuild,
   isFrameworkHelper,
@@ -25,7 +26,9 @@ export { timeOfId } from "./ownership/shared-lease.js";
 export { checkLeaseTtl } from "./ownership/shared-lease-pool.js";
 export { isCheck, isClient } from "./recipe-checks.js";
 export { recipePrefix, recipesRoot } from "./recipe-keys.js";
-export { dateMsOf, internalsOf, pausedMsOf, runningOn, scopeOf } from "./recipe-ports.js";
+export { dateMsOf, internalsOf, loggerOf, pausedMsOf, runningOn, scopeOf } from "./recipe-ports.js";
 export { inTurn } from "./records/update-turns.js";
+export { type MeasuredSchedule, measureSchedules } from "./schedule/measure-schedules.js";
+export { RUN_OUTCOMES } from "./schedule/run-totals.js";
 export type { Attempt, CommitPart } from "./transact/attempt.js";
 export { checkIn } from "./validate/validator.js";

@@ -1,5 +1,5 @@
 import { AbstractKvClient, type RecipeScope } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
+import type { Clock, Logger } from "@d-engine/core";
 import type { CoordinationClient } from "./coordination-client.js";
 import { programDateMsOf, TestDate } from "./internal/test-date.js";
 
@@ -29,6 +29,11 @@ export function internalsOf(
 /** The scope of the engine that `client` belongs to, unless the client is remote. */
 export function scopeOf(client: CoordinationClient): RecipeScope | undefined {
   return internalsOf(client).recipeScope;
+}
+
+/** The logger of the engine that `client` belongs to, if the program has passed one. It never throws. */
+export function loggerOf(client: CoordinationClient): Logger | undefined {
+  return scopeOf(client)?.logger;
 }
 
 /** Returns the total time for which a host was starting or busy (rule: takeover-wait). */

@@ -24,6 +24,7 @@ import {
   resolveSettings,
   type StartedKvNode,
   type StartHooks,
+  silentLogger,
   startKvNode,
   ThreadServer,
   type ThreadServerSetup,
@@ -92,7 +93,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   readonly #timeoutMs: number;
   readonly #failure = new EngineFailure();
   readonly #closeTimeoutMs: number;
-  readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #recipes: RecipeScope;
   readonly #standby: InProcessStandby;
   readonly #control: ControlServer;
   /** Only an engine in memory has one. */
@@ -109,6 +110,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   ) {
     super(driverView(started.node.driver));
     this.#started = started;
+    const logger = started.logger === silentLogger ? undefined : started.logger;
+    this.#recipes = new RecipeScope(() => this.#newClient(), { logger });
     this.#standby = new InProcessStandby(started.node);
     const { clock } = started.node.driver.time;
     this.#date = started.directory === undefined ? TestDate.attach(clock) : undefined;

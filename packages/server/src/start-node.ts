@@ -45,7 +45,11 @@ const systemRandom: Random = Object.freeze({ next: () => Math.random() });
 
 /** Optional logger, progress callback and abort signal for starting a node. */
 export interface StartHooks {
-  /** Receives the node's log lines. @defaultValue no logging */
+  /**
+   * Receives the node's log lines, and the failures of this process's jobs and schedules. Pass
+   * `console`, or a logger of pino or winston.
+   * @defaultValue no logging
+   */
   readonly logger?: Logger | undefined;
   /**
    * Called several times a second while a long log is read and replayed. A member also reports a

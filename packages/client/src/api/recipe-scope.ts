@@ -1,4 +1,4 @@
-import { type Clock, EngineError } from "@d-engine/core";
+import { type Clock, EngineError, type Logger } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
 
@@ -13,6 +13,8 @@ type StopListener = (reason: EngineError, timeoutMs: number) => void;
 export class RecipeScope {
   /** Identifies the engine. Several scopes may share one engine. */
   readonly engine: object;
+  /** The program's logger, if it has passed one. It never throws. */
+  readonly logger: Logger | undefined;
   readonly #newClient: () => AbstractKvClient;
   readonly #listeners = new BusyMap<unknown, StopListener>();
   #leaseOwner: AbstractKvClient | undefined;
@@ -21,7 +23,11 @@ export class RecipeScope {
   #reason: EngineError | undefined;
   #stopped: Promise<void> | undefined;
 
-  constructor(newClient: () => AbstractKvClient, engine?: object) {
+  constructor(
+    newClient: () => AbstractKvClient,
+    { engine, logger }: { readonly engine?: object; readonly logger?: Logger | undefined } = {},
+  ) {
+    this.logger = logger;
     this.#newClient = newClient;
     this.engine = engine ?? this;
   }

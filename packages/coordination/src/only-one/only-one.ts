@@ -5,7 +5,7 @@ import { isSkippedByBuild } from "../internal/framework-build.js";
 import { positive } from "../map/map-options.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import { portsOf, runningOn, scopeOf } from "../recipe-ports.js";
+import { loggerOf, portsOf, runningOn, scopeOf } from "../recipe-ports.js";
 import { RunReports } from "../schedule/run-reports.js";
 
 const withinMsDefault = 30_000;
@@ -28,7 +28,7 @@ export interface OnlyOneOptions {
   /**
    * Called if the cluster cannot decide which call is first within half of `withinMs`. The work is
    * then not run.
-   * @defaultValue emits a process warning with the name, at most once a minute
+   * @defaultValue a process warning at most once a minute, unless the engine has a `logger`
    */
   readonly onError?: (error: unknown) => void;
 }
@@ -70,7 +70,14 @@ export function onlyOne<Given extends readonly unknown[], Result>(
   const key = `${recipePrefix("only-one", name)}claim`;
   const { clock } = portsOf(client);
   const what = `onlyOne "${name}"`;
-  const reports = new RunReports({ clock, what, onError: options.onError, onMissed: undefined });
+  const reports = new RunReports({
+    clock,
+    logger: loggerOf(client),
+    name,
+    what,
+    onError: options.onError,
+    onMissed: undefined,
+  });
   const warnIfTooFrequent =
     options.withinMs === undefined ? frequentCallWarning(what) : () => undefined;
   const everyMs =

@@ -1,3 +1,4 @@
+import type { RangeOptions } from "@d-engine/client";
 import type { CoordinationClient } from "../coordination-client.js";
 import { keyString } from "../follow/prefix-follower.js";
 import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
@@ -31,13 +32,25 @@ export async function listSchedules(
 ): Promise<ScheduleList> {
   check({ client, options });
   const { prefix, signal } = options;
-  const { entries, more } = await client.range(
-    { prefix: schedulesRoot + escapedPrefix(prefix) },
-    { limit: keysMax, ...(signal && { signal }) },
+  const bounds = { limit: keysMax, ...(signal && { signal }) };
+  const { pairs, more } = await readScheduleKeys(
+    client,
+    schedulesRoot + escapedPrefix(prefix),
+    bounds,
   );
+  return { schedules: readSchedules(pairs, dateMsOf(portsOf(client).clock)), more };
+}
+
+/** Reads one page of keys, without those of a schedule that the page cuts through. */
+export async function readScheduleKeys(
+  client: CoordinationClient,
+  prefix: string,
+  options: RangeOptions,
+) {
+  const { entries, more } = await client.range({ prefix }, options);
   const pairs = entries.map((entry) => ({ ...entry, key: keyString(entry.key) }));
   // Without its `run` key, which comes last, a running schedule would look stopped.
   if (more && pairs.at(-1)?.key.endsWith("/request")) pairs.pop();
   if (more && pairs.at(-1)?.key.endsWith("/record")) pairs.pop();
-  return { schedules: readSchedules(pairs, dateMsOf(portsOf(client).clock)), more };
+  return { pairs, more };
 }

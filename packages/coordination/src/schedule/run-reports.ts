@@ -1,8 +1,10 @@
 import { inspect } from "node:util";
-import { type Clock, EngineError } from "@d-engine/core";
+import { type Clock, EngineError, type LogFields, type Logger } from "@d-engine/core";
 
 export interface RunReportsSetup {
   readonly clock: Clock;
+  readonly logger: Logger | undefined;
+  readonly name: string;
   /** The schedule's name as it appears in messages. */
   readonly what: string;
   readonly onError: ((error: unknown) => void) | undefined;
@@ -12,7 +14,7 @@ export interface RunReportsSetup {
 /** Rate-limits warnings, so that a job failing every second does not flood the log. */
 const warnEveryMs = 60_000;
 
-/** Reports a schedule's problems to the application's callbacks, or else as process warnings. */
+/** Reports a schedule's problems to the logger and the callbacks. Without either, it emits warnings. */
 export class RunReports {
   readonly #setup: RunReportsSetup;
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -23,9 +25,11 @@ export class RunReports {
   }
 
   /** Reports an error from a run, or from the work between runs. */
-  failed(during: string, error: unknown): void {
+  failed(during: string, error: unknown, runAt?: Date): void {
     const { onError } = this.#setup;
-    if (onError === undefined) this.#warn(`${during} failed: ${textOf(error)}`, error);
+    const message = `${during} failed: ${textOf(error)}`;
+    this.#log("error", message, { ...failedRun(runAt), error });
+    if (onError === undefined) this.#warn(message, error);
     else this.#call(() => onError(error));
   }
 
@@ -35,10 +39,11 @@ export class RunReports {
     this.failed("stopped because it", error);
   }
 
-  /** Reports a run that is taking too long. */
-  late(what: string): EngineError {
+  /** Reports a run that is taking too long. With `runAt`, that run has failed because of it. */
+  late(what: string, runAt?: Date): EngineError {
     const { onError } = this.#setup;
     const error = new EngineError("WAIT_TIMEOUT", `${this.#setup.what}: ${what}`);
+    this.#log(runAt ? "error" : "warn", what, { ...failedRun(runAt), error });
     if (onError === undefined) this.#warn(what, undefined);
     else this.#call(() => onError(error));
     return error;
@@ -48,12 +53,18 @@ export class RunReports {
   missed(slotMs: number): void {
     const at = new Date(slotMs);
     const { onMissed } = this.#setup;
-    if (onMissed !== undefined) this.#call(() => onMissed(at));
-    else this.late(`${at.toISOString()} was skipped because no process could run it in time`);
+    const message = `${at.toISOString()} was skipped because no process could run it in time`;
+    if (onMissed === undefined) return void this.late(message);
+    this.#log("warn", message, {});
+    this.#call(() => onMissed(at));
   }
 
   #call(callback: () => unknown): void {
-    const warn = (error: unknown) => this.#warn(`its callback threw ${textOf(error)}`, error);
+    const warn = (error: unknown) => {
+      const message = `its callback threw ${textOf(error)}`;
+      this.#log("error", message, { error });
+      this.#warn(message, error);
+    };
     try {
       // The rejection of an async callback would end the process.
       Promise.resolve(callback()).catch(warn);
@@ -62,7 +73,14 @@ export class RunReports {
     }
   }
 
+  #log(level: "warn" | "error", message: string, fields: LogFields): void {
+    const { logger, what, name } = this.#setup;
+    const line = `${what}: ${message}`.replace(/\p{Cc}/gu, " ");
+    logger?.[level](line, { event: "scheduleTrouble", schedule: name, ...fields });
+  }
+
   #warn(message: string, error: unknown): void {
+    if (this.#setup.logger !== undefined) return;
     const nowMs = this.#setup.clock.nowMs();
     if (nowMs - this.#warnedMs < warnEveryMs) {
       this.#suppressed += 1;
@@ -78,6 +96,10 @@ export class RunReports {
     this.#warnedMs = nowMs;
     this.#suppressed = 0;
   }
+}
+
+function failedRun(at: Date | undefined): LogFields | undefined {
+  return at && { event: "runFailed", at: at.toISOString() };
 }
 
 /** `String` throws for an object without a prototype. */

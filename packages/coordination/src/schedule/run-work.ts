@@ -50,7 +50,7 @@ export async function runWork(
       if (own.isAborted) result = { ...result, isInterrupted: true };
       else {
         result = { outcome: "failed", error: textOf(error), isInterrupted: false };
-        reports.failed(during, error);
+        reports.failed(during, error, run.at);
       }
     } finally {
       outer.removeEventListener("abort", forward);
@@ -62,7 +62,9 @@ export async function runWork(
   const ended = await endsWithin(clock, worked, timeoutMs);
   heldUp.cancel();
   if (ended) return result;
-  own.abort(reports.late(`${during} took longer than ${timeoutMs} ms and was asked to stop`));
+  own.abort(
+    reports.late(`${during} took longer than ${timeoutMs} ms and was asked to stop`, run.at),
+  );
   if (!(await endsWithin(clock, worked, endMsMax))) {
     reports.late(`${during} did not stop; other processes may start the next run now`);
   }

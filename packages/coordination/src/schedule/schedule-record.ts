@@ -25,6 +25,8 @@ export interface ScheduleState {
   readonly manual?: { readonly atMs: number; readonly isDone: boolean } | undefined;
   /** Occurrences up to this one precede `plan`, so they were not missed. Unset by the next run. */
   readonly plannedMs?: number | undefined;
+  /** See run-totals.ts. */
+  readonly totals?: string | undefined;
 }
 
 export interface ScheduleRecord extends ScheduleState {
@@ -36,7 +38,7 @@ export interface ScheduleRecord extends ScheduleState {
  * other fields as JSON.
  */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
-  const { runs, leftOut, plan, outcome, error, manual, plannedMs } = rest;
+  const { runs, leftOut, plan, outcome, error, manual, plannedMs, totals } = rest;
   const more = {
     runs: runs.map(({ fromMs, toMs }) => [fromMs, toMs]),
     leftOut: leftOut && [leftOut.slotMs, leftOut.atMs],
@@ -45,6 +47,7 @@ export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string
     error,
     manual: manual && [manual.atMs, Number(manual.isDone)],
     planned: plannedMs,
+    totals,
   };
   return `${slotMs} ${isDone ? "done" : "begun"} ${JSON.stringify(more)}`;
 }
@@ -74,6 +77,7 @@ type Written = Partial<{
   error: unknown;
   manual: unknown;
   planned: unknown;
+  totals: unknown;
 }>;
 
 function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefined {
@@ -83,7 +87,7 @@ function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefi
   } catch {
     return undefined;
   }
-  const { runs, leftOut, plan, outcome, error, manual, planned } = written;
+  const { runs, leftOut, plan, outcome, error, manual, planned, totals } = written;
   if (!Array.isArray(runs) || !runs.every(isPair)) return undefined;
   return {
     runs: runs.map(([fromMs, toMs]) => ({ fromMs, toMs })),
@@ -93,6 +97,7 @@ function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefi
     ...(typeof error === "string" && { error }),
     ...(isPair(manual) && { manual: { atMs: manual[0], isDone: manual[1] === 1 } }),
     ...(typeof planned === "number" && { plannedMs: planned }),
+    ...(typeof totals === "string" && { totals }),
   };
 }
 

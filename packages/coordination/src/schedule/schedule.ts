@@ -15,7 +15,7 @@ import { positive } from "../map/map-options.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import { portsOf } from "../recipe-ports.js";
+import { loggerOf, portsOf } from "../recipe-ports.js";
 import { cronTimes } from "./cron-times.js";
 import { RunReports } from "./run-reports.js";
 import type { ScheduledRun } from "./scheduled-run.js";
@@ -57,15 +57,14 @@ export interface ScheduleOptions {
    * Called when the work rejects, when a run exceeds `timeoutMs` or delays the next run by more
    * than `graceMs` (`WAIT_TIMEOUT`), when the node has no capacity for the schedule's watch
    * (`RATE_LIMITED`), when the client loses its access to the schedule's keys, and when a cluster
-   * error stops the schedule.
-   * @defaultValue emits a process warning with the schedule's name, at most once a minute
+   * error stops the schedule. The engine's `logger` gets these errors too.
+   * @defaultValue a process warning at most once a minute, unless the engine has a `logger`
    */
   readonly onError?: (error: unknown) => void;
   /**
    * Called when a run is skipped because no process was available at its scheduled time. Only the
    * process that notices the miss calls it.
-   * @defaultValue calls `onError` with `WAIT_TIMEOUT`, or emits a process warning if there is no
-   *   `onError`
+   * @defaultValue reports a `WAIT_TIMEOUT` as described for `onError`
    */
   readonly onMissed?: (at: Date) => void;
   /** Closes the schedule when aborted, like `close`. */
@@ -148,7 +147,14 @@ export function schedule(
     graceMs: positive("graceMs", options.graceMs, graceMsDefault),
     timeoutMs: checkTimeout(options.timeoutMs ?? timeoutMsDefault),
     work,
-    reports: new RunReports({ clock: ports.clock, what, onError, onMissed }),
+    reports: new RunReports({
+      clock: ports.clock,
+      logger: loggerOf(client),
+      name,
+      what,
+      onError,
+      onMissed,
+    }),
     health: new PartHealth(client, "schedule", name),
     signal,
     replace: options.replace ?? false,

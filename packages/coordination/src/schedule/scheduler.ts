@@ -14,6 +14,7 @@ import { type Claim, RunKeys } from "./run-keys.js";
 import type { RunReports } from "./run-reports.js";
 import { openRequest, type StoredRequest } from "./run-request.js";
 import { withRun } from "./run-times.js";
+import { withOutcome } from "./run-totals.js";
 import { runWork } from "./run-work.js";
 import { type FollowedSchedule, followersOf } from "./schedule-followers.js";
 import { decodeRecord, type ScheduleRecord, type ScheduleState } from "./schedule-record.js";
@@ -284,7 +285,11 @@ export class Scheduler implements Schedule {
     if (claim === undefined) return;
     this.#isPlanned = true;
     const started = { at: new Date(run.slotMs), isLate: run.isLate, token: claim.token };
-    await this.#finish(claim, { ...begun, ...(await this.#work(claim, started, ended)) }, ended);
+    await this.#finish(
+      claim,
+      { ...begun, ...(await this.#work(claim, begun, started, ended)) },
+      ended,
+    );
   }
 
   /** Leaves the record of the regular times as it is. Every version waits for the `run` key. */
@@ -294,11 +299,11 @@ export class Scheduler implements Schedule {
     ended: AbortSignal,
   ): Promise<void> {
     const atMs = Math.floor(dateMsOf(this.#setup.ports.clock));
-    const begun = { ...record, manual: { atMs, isDone: false } };
+    const begun = { ...record, totals: totalsAtStart(record), manual: { atMs, isDone: false } };
     const claim = await this.#keys.claim(record.modRevision, begun, ended, request);
     if (claim === undefined) return;
     const started = { at: new Date(atMs), isLate: false, isManual: true, token: claim.token };
-    const { isDone, ...result } = await this.#work(claim, started, ended);
+    const { isDone, ...result } = await this.#work(claim, begun, started, ended);
     const done = { ...record, ...result, manual: { atMs, isDone } };
     await this.#finish(claim, (await this.#runDelayed(claim, done, ended)) ?? done, ended);
   }
@@ -326,21 +331,23 @@ export class Scheduler implements Schedule {
     if (token === undefined) return undefined;
     this.#isPlanned = true;
     const started = { at: new Date(run.slotMs), isLate: run.isLate, token };
-    return { ...begun, ...(await this.#work(claim, started, ended)) };
+    return { ...begun, ...(await this.#work(claim, begun, started, ended)) };
   }
 
   /** Returns the state in which the regular run at `slotMs` has begun. */
-  #begun({ manual: _, plannedMs: __, ...record }: ScheduleState, slotMs: number): ScheduleState {
+  #begun(before: ScheduleState, slotMs: number): ScheduleState {
+    const { manual: _, plannedMs: __, ...record } = before;
     const { plan, times, ports } = this.#setup;
     const runs = withRun(record.runs, slotMs, times, dateMsOf(ports.clock));
-    return { ...record, slotMs, isDone: false, runs, plan };
+    return { ...record, slotMs, isDone: false, runs, plan, totals: totalsAtStart(before) };
   }
 
   async #work(
     { token, ownership }: Claim,
+    { totals }: ScheduleState,
     run: Omit<ScheduledRun, "signal">,
     ended: AbortSignal,
-  ): Promise<Pick<ScheduleState, "isDone" | "outcome" | "error">> {
+  ): Promise<Pick<ScheduleState, "isDone" | "outcome" | "error" | "totals">> {
     const { ports, work, reports, times, graceMs, timeoutMs } = this.#setup;
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
@@ -349,6 +356,7 @@ export class Scheduler implements Schedule {
     this.#setup.health.recovered("starting a run");
     this.#abortIfRunIsGone();
     const nowMs = dateMsOf(ports.clock);
+    const startedMs = ports.clock.nowMs();
     const { outcome, error, isInterrupted } = await runWork(run, {
       clock: ports.clock,
       work,
@@ -360,7 +368,15 @@ export class Scheduler implements Schedule {
     forget();
     this.#running = undefined;
     // A run that `close` has cut short does not count as finished.
-    return { isDone: !(isInterrupted && ended.aborted), outcome, error };
+    if (isInterrupted && ended.aborted) return { isDone: false, outcome, error, totals };
+    const ranMs = ports.clock.nowMs() - startedMs;
+    const waitedMs = run.isManual ? undefined : nowMs - run.at.getTime();
+    return {
+      isDone: true,
+      outcome,
+      error,
+      totals: withOutcome(totals, outcome, { ranMs, waitedMs }),
+    };
   }
 
   async #finish(claim: Claim, state: ScheduleState, ended: AbortSignal): Promise<void> {
@@ -411,4 +427,9 @@ export class Scheduler implements Schedule {
     this.#ended.abort(() => reason);
     this.#acting?.abort(reason);
   }
+}
+
+/** A run whose process has died is counted when the next one starts. */
+function totalsAtStart(state: ScheduleState): string | undefined {
+  return (state.manual ?? state).isDone ? state.totals : withOutcome(state.totals, "stopped");
 }

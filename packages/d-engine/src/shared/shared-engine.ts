@@ -1,7 +1,7 @@
 import type { EngineClient, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type AbstractKvClient, Changes, RecipeScope, traced } from "@d-engine/client/internal";
 import type { EngineError } from "@d-engine/core";
-import { ENGINE_DEFAULTS, type NodeState, nodeClock } from "@d-engine/server";
+import { ENGINE_DEFAULTS, guardedLogger, type NodeState, nodeClock } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
 import type { DirectoryAccess } from "../engine-handle.js";
@@ -66,7 +66,9 @@ export class SharedEngine extends EngineProxy implements Engine {
     this.#status = status;
     this.#leave = leave;
     this.#config = config;
-    this.#recipes = new RecipeScope(() => this.#newClient(), election);
+    const given = election.config.logger ?? config.logger;
+    const logger = given && guardedLogger(given);
+    this.#recipes = new RecipeScope(() => this.#newClient(), { engine: election, logger });
   }
 
   /**

@@ -49,7 +49,7 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
 export class ThreadedEngine extends EngineProxy implements Engine {
   readonly #thread: ThreadView;
   readonly #leaseEnd = new EngineFailure();
-  readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #recipes: RecipeScope;
   readonly #standby: DirectoryStandby;
   readonly #closeTimeoutMs: number;
   readonly #path: string;
@@ -57,6 +57,8 @@ export class ThreadedEngine extends EngineProxy implements Engine {
   private constructor(thread: ThreadView, config: ThreadedConfig) {
     super(thread);
     this.#thread = thread;
+    const logger = config.logger && guardedLogger(config.logger);
+    this.#recipes = new RecipeScope(() => this.#newClient(), { logger });
     this.#path = resolve(config.dataDir);
     this.#closeTimeoutMs = config.closeTimeoutMs ?? ENGINE_DEFAULTS.closeTimeoutMs;
     this.#standby = new DirectoryStandby({

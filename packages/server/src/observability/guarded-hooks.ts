@@ -1,4 +1,5 @@
 import type { LogFields, Logger, RecoveryProgress } from "@d-engine/core";
+import { type Level, writeTo } from "./logger-dialects.js";
 
 /** Callbacks that an application can pass when it starts an engine. */
 export interface ProgramHooks {
@@ -23,8 +24,6 @@ export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks
   };
 }
 
-type Level = "info" | "warn" | "error";
-
 /**
  * Wraps a user's logger so that its errors cannot fail the vote or write that is being logged. If
  * the logger throws or rejects, the line counts as dropped.
@@ -38,9 +37,7 @@ export function guardedLogger(logger: Logger): Logger {
     (level: Level) =>
     (message: string, fields?: LogFields): void => {
       try {
-        // `console` would print a second argument that is `undefined`.
-        const written: unknown =
-          fields === undefined ? logger[level](message) : logger[level](message, fields);
+        const written = writeTo(logger, level, message, fields);
         if (written instanceof Promise) written.catch(drop);
       } catch {
         drop();
