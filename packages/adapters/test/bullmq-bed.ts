@@ -25,8 +25,8 @@ const readingCalls: readonly unknown[] = [
 ];
 
 /** The BullMQ queue `mails` on an in-memory engine, for one test. */
-export async function bullmqBed() {
-  const engine = await EmbeddedEngine.startInMemory();
+export async function bullmqBed(settings?: Parameters<typeof EmbeddedEngine.startInMemory>[0]) {
+  const engine = await EmbeddedEngine.startInMemory(settings);
   const client = engine.client();
   const opened: { close(force?: boolean): Promise<void> }[] = [];
   const closedLater = <T extends (typeof opened)[number]>(one: T): T => {

@@ -9,10 +9,12 @@ export type {
 export { DirectoryConsole } from "./directory-console.js";
 export type { Health, Problem } from "./health/health-types.js";
 export { storeProblems } from "./health/problems.js";
-export { readHealth } from "./health/read-health.js";
+export { readHealth, within } from "./health/read-health.js";
+export { JOB_METRICS } from "./metrics/job-metric-table.js";
+export { nodeJobMetrics } from "./metrics/node-job-metrics.js";
+export { readJobMetrics } from "./metrics/read-job-metrics.js";
 export { MountedConsole } from "./mounted/mounted-console.js";
 export { MountedStore } from "./mounted/mounted-store.js";
-export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
 export type { AnyQueueStatus, QueueKind, QueueRef } from "./queue-types.js";
 export {
   inspectorOf,

@@ -1,6 +1,7 @@
 /**
  * The web console as a request handler for your own server, and its overview as data. Start with
- * {@link consoleHandler}, {@link consoleFetchHandler} or {@link checkHealth}.
+ * {@link consoleHandler}, {@link consoleFetchHandler} or {@link checkHealth}. For Prometheus, see
+ * {@link jobMetrics}.
  * @module d-engine/console
  */
 
@@ -19,3 +20,4 @@ export type {
   ConsoleResponse,
 } from "./console-handler.js";
 export { consoleFetchHandler, consoleHandler } from "./console-handler.js";
+export { jobMetrics } from "./job-metrics.js";

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { EngineError } from "@d-engine/client";
 import { Console, type ConsoleLevel } from "@d-engine/console";
-import { queueGauges } from "@d-engine/console/internal";
+import { nodeJobMetrics } from "@d-engine/console/internal";
 import { realTime } from "@d-engine/core";
 import type { EtcdApi, EtcdLimits, EtcdSetup } from "@d-engine/etcd";
 import { parseHostPort } from "@d-engine/rpc";
@@ -185,7 +185,7 @@ export async function openAdminPort(
       listen,
       site,
       otherPages: etcdPages,
-      gauges: queueGauges(started, logger),
+      gauges: nodeJobMetrics(started, logger),
       nowMs: realTime.nowMs,
       onBug: (error, path) =>
         logger.error(`request for ${path} failed because of a bug in d-engine`, { error }),

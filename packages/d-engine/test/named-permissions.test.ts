@@ -8,6 +8,7 @@ import { freeAddresses } from "@d-engine/harness";
 import { PermanentFailure, queue } from "@d-engine/jobs";
 import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { jobMetrics } from "../src/console.js";
 import { SharedEngine } from "../src/index.js";
 
 const denied = { code: "PERMISSION_DENIED" };
@@ -96,6 +97,18 @@ describe("a permission for a queue", () => {
       expect(attempts).toEqual([1]);
     },
   );
+
+  it("covers storing a queue's totals, but not reading all metrics", async () => {
+    const { client } = await userWith({ queue: "measured" });
+    const jobs = queue(client, "measured");
+    const worker = jobs.work(() => undefined);
+    await jobs.result((await jobs.add(1)).id);
+    await worker.close();
+    await expect(jobMetrics(client)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+    const text = await jobMetrics((await userWith({ prefix: "_coordination/jobs/" })).client);
+    expect(text).toMatch(/"measured",outcome="completed",cluster="\w+"\} 1\n/);
+    expect(text).toMatch(/schedules_omitted\S+ 1\n/);
+  });
 
   it("covers managing the jobs of a worker that also serves other queues", async () => {
     const mails = queue((await userWith({ queue: "managed" })).client, "managed");

@@ -10,12 +10,15 @@ export { delayMark, isMarkedBackoff } from "./core/delay-mark.js";
 export { atMost, ExchangeSupport, step, unchanged, variable } from "./core/exchanges.js";
 export { LeaseShare, type LeaseTerms } from "./core/lease-share.js";
 export { LIVE, type Membership, Presence, WORKERS, type WorkerCard } from "./core/presence.js";
+export { QueueLog } from "./core/queue-log.js";
 export { sessionOf } from "./core/queue-session.js";
 export { LEAN_CHARS_MAX, usingReserve } from "./core/reserve.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
+export { isFailing } from "./history/failure-trend.js";
 export { HistoryRecorder } from "./history/history-recorder.js";
 export { readHistory } from "./history/read-history.js";
 export type { HistorySource } from "./history/stored-history.js";
+export { ATTEMPT_OUTCOMES, type QueueTotals, readTotals } from "./history/stored-totals.js";
 export type {
   FullInspector,
   InspectedDetails,
@@ -45,5 +48,4 @@ export type { JobSource, Matches, ScannedJob } from "./inspect/scan/job-source.j
 export { selectJobs } from "./inspect/scan/scan-records.js";
 export { searchJobs } from "./inspect/scan/search-jobs.js";
 export { queueNames } from "./store/queue-names.js";
-export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";
 export { type QueueSummary, readQueues } from "./store/read-queues.js";

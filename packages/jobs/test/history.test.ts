@@ -4,6 +4,7 @@ import { dateMsOf } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { HistoryRecorder } from "../src/history/history-recorder.js";
+import { readTotals } from "../src/history/stored-totals.js";
 import { PermanentFailure, type QueueMinute, queue } from "../src/index.js";
 import { historySourceOf } from "../src/store/history-source.js";
 import { QueueStore } from "../src/store/queue-store.js";
@@ -13,8 +14,11 @@ import { forever, numbers, withQueue } from "./queue-bed.js";
 const minuteMs = 60_000;
 const prefix = "_coordination/jobs/q/";
 
-function total(minutes: readonly QueueMinute[], field: "completed" | "failed"): number {
-  return minutes.reduce((sum, minute) => sum + minute[field], 0);
+function total(
+  minutes: readonly QueueMinute[],
+  field: "completed" | "failed" | "failedAttempts",
+): number {
+  return minutes.reduce((sum, minute) => sum + minute[field]!, 0);
 }
 
 function recorderOf(client: EngineClient): HistoryRecorder {
@@ -75,16 +79,18 @@ describe("history", () => {
   );
 
   it(
-    "counts a job that fails because its worker has died",
+    "counts the attempts of a worker that has died",
     withQueue(async (bed) => {
       await bed.jobs.add(1, { attempts: 1 });
-      const doomed = bed.work(forever, { ttlMs: 2_000 });
+      await bed.jobs.add(2, { attempts: 2 });
+      const doomed = bed.work(forever, { ttlMs: 2_000, concurrency: 2 });
       await bed.cluster.advance(500);
       await doomed.client.close();
-      bed.work(forever);
+      bed.work(() => undefined);
       await bed.drained();
       await bed.cluster.advance(3_100);
       expect(total(await bed.jobs.history(), "failed")).toBe(1);
+      expect(total(await bed.jobs.history(), "failedAttempts")).toBe(2);
     }),
   );
 
@@ -129,10 +135,13 @@ describe("history", () => {
     for (const _ of numbers(18)) {
       await engine.skipTime(5 * minuteMs);
       const recorders = numbers(3).map(() => recorderOf(client));
-      for (const recorder of recorders) recorder.finished("completed");
+      for (const recorder of recorders) recorder.ended("completed", "a");
       await Promise.all(recorders.map((recorder) => recorder.close()));
     }
-    const { entries } = await client.range({ prefix: `${prefix}history/` });
+    const { entries } = await client.range({
+      start: `${prefix}history/`,
+      end: `${prefix}history/7`,
+    });
     const minutes = entries.flatMap(({ value }) =>
       Object.keys(JSON.parse(String(Buffer.from(value)))),
     );
@@ -144,7 +153,7 @@ describe("history", () => {
     const { client, jobs, add, run } = await minuteBed();
     await Promise.all([add(1), run(1)]);
     const late = recorderOf(client);
-    late.finished("completed");
+    late.ended("completed", "a");
     await jobs.delete();
     await late.close();
     expect((await client.range({ prefix })).count).toBe(0);
@@ -178,10 +187,11 @@ describe("history", () => {
         if (outcome === "unknown") await execute.apply(this, given);
         throw new EngineError(code, "injected", { outcome });
       });
-      recorderOf(client).finished("completed");
+      recorderOf(client).ended("completed", "a");
       await cluster.advance(7_000);
       expect(spy).toHaveBeenCalledTimes(writes);
       expect(total(await queue(client, "q").history(), "completed")).toBe(counted);
+      expect((await readTotals(client, prefix)).outcomes[0] ?? 0).toBe(counted);
     })(),
   );
 });

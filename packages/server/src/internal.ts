@@ -65,7 +65,7 @@ export { followStartup } from "./local/startup-marker.js";
 export { callerLink } from "./node-client.js";
 export { recordedDamage } from "./observability/damage-reporter.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
-export { METRIC_PREFIX } from "./observability/node-registry.js";
+export { METRIC_PREFIX, readingsText } from "./observability/node-registry.js";
 export {
   decodePreVote,
   decodePreVoteResponse,

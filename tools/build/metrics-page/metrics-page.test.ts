@@ -1,4 +1,4 @@
-import { QUEUE_METRICS } from "@d-engine/console/internal";
+import { JOB_METRICS } from "@d-engine/console/internal";
 import { HISTOGRAMS, METRICS } from "@d-engine/server/internal";
 import { expect, it } from "vitest";
 import { readText } from "../../checks/tidy/checkout.js";
@@ -12,7 +12,7 @@ it("keeps docs/metrics.md in sync with the node's metrics (npm run metrics-page)
 
 it("gives operating advice only for metrics that exist", () => {
   const names = new Set(
-    [...METRICS, ...Object.values(HISTOGRAMS), ...QUEUE_METRICS].map(({ name }) => name),
+    [...METRICS, ...Object.values(HISTOGRAMS), ...JOB_METRICS].map(({ name }) => name),
   );
   expect(Object.keys(ADVICE).filter((name) => !names.has(name))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { QUEUE_METRICS } from "@d-engine/console/internal";
+import { JOB_METRICS } from "@d-engine/console/internal";
 import { HISTOGRAMS, METRIC_PREFIX, METRICS } from "@d-engine/server/internal";
 import { ADVICE } from "./advice.js";
 
@@ -10,7 +10,7 @@ interface Row {
 
 /** Returns `docs/metrics.md` with its table regenerated from the node's metrics. */
 export function metricsPage(template: string): string {
-  const rows: readonly Row[] = [...METRICS, ...Object.values(HISTOGRAMS), ...QUEUE_METRICS];
+  const rows: readonly Row[] = [...METRICS, ...Object.values(HISTOGRAMS), ...JOB_METRICS];
   const watched = rows.filter(({ name }) => ADVICE[name] !== undefined);
   const others = rows.filter((row) => !watched.includes(row)).map(nameOf);
   const table = ["| Metric | Shows | Watch for |", "| --- | --- | --- |", ...watched.map(line)];

@@ -62,7 +62,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
     this.#setup = setup;
     const { store, options, isWorker, ttlMs } = setup;
     const { queue } = this;
-    const onError = (error: unknown) => void this.emit("error", error);
+    const onError = (error: unknown) => this.#report(error);
     const workerName = isWorker ? this.clientName(options.name && `:w:${options.name}`) : undefined;
     const onDrained = () => this.#retention.flush();
     this.#consumer = new Consumer({ store, queue, options, workerName, ttlMs, onError, onDrained });
@@ -92,7 +92,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
       this.#listing = undefined;
       // If this call failed, `QueueEvents` would never start to listen.
       if (this.store.ready !== undefined || isEngineError(error, "CLOSED")) throw error;
-      this.emit("error", error);
+      this.#report(error);
     }
   }
 
@@ -168,10 +168,15 @@ export class Backend extends BackendCommands implements IQueueBackend {
     { skipAttempt, fieldsToUpdate, fetchNext }: MoveToDelayedOpts = {},
   ): Promise<unknown[] | undefined> {
     const how = { token, now, delay, isAttempt: !skipAttempt, failure: failureOf(fieldsToUpdate) };
+    let record!: JobRecord;
     const next = await this.#thenClaim(jobId, token, Boolean(fetchNext), (job, claimNext) => {
+      record = job.record;
       transitions.postpone(job, how);
       return claimNext();
     });
+    const { reports } = this.#consumer;
+    if (how.isAttempt) reports.failed("retried", { id: jobId, record }, how.failure, now);
+    else reports.succeeded("paused", { id: jobId, record }, now);
     return next?.kind === "job" || next?.kind === "later" ? await this.#nextJobOf(next) : [];
   }
 
@@ -183,22 +188,28 @@ export class Backend extends BackendCommands implements IQueueBackend {
   ): Promise<void> {
     const how = { token, lifo, failure: failureOf(opts?.fieldsToUpdate) };
     const now = Date.now();
+    let record!: JobRecord;
     await this.#thenClaim(jobId, token, false, (job) => {
       promoteDue(job.draft, job.queue, now);
+      record = job.record;
       transitions.retry(job, how);
       return undefined;
     });
+    this.#consumer.reports.failed("retried", { id: jobId, record }, how.failure, now);
   }
 
-  moveToWaitingChildren(
+  async moveToWaitingChildren(
     id: string,
     token: string,
     opts?: MoveToWaitingChildrenOpts,
   ): Promise<boolean> {
     const childKey = opts?.child && `${opts.child.queue}:${opts.child.id}`;
     const how = { token, childKey, now: Date.now() };
-    const wait = () => this.moveJob(id, (job) => transitions.waitForChildren(job, how));
-    return this.#consumer.ending(id, wait, (isWaiting) => isWaiting);
+    const wait = () =>
+      this.moveJob(id, (job) => transitions.waitForChildren(job, how) && job.record);
+    const record = await this.#consumer.ending(id, wait, Boolean);
+    if (record) this.#consumer.reports.succeeded("paused", { id, record }, how.now);
+    return Boolean(record);
   }
 
   moveJobFromActiveToWait(jobId: string, token = NO_TOKEN): Promise<number> {
@@ -238,6 +249,11 @@ export class Backend extends BackendCommands implements IQueueBackend {
     operation: (job: StoredJob) => T,
   ): Promise<T> {
     return this.#consumer.about(id, () => super.moveJob(id, operation));
+  }
+
+  #report(error: unknown): void {
+    this.#consumer.reports.trouble(error);
+    this.emit("error", error);
   }
 
   get #reader(): EventReader {
@@ -290,7 +306,9 @@ export class Backend extends BackendCommands implements IQueueBackend {
     const dataChars = this.#consumer.held(id)?.chars ?? 0;
     let stored: transitions.Finish = how;
     let pointOf: (() => FinishPoint) | undefined;
+    let record!: JobRecord;
     const end = (job: StoredJob): void => {
+      record = job.record;
       stored = transitions.fittedFinish(job, how);
       transitions.finish(job, stored);
       pointOf = stored.isKept ? noteFinish(job) : undefined;
@@ -310,11 +328,12 @@ export class Backend extends BackendCommands implements IQueueBackend {
       return claim;
     };
     const next = await this.#thenClaim(id, token, fetchNext, endAndClaim, ending);
-    this.#consumer.history?.finished(state);
+    const run = { id: ending.id, record };
+    if (state === "completed") this.#consumer.reports.succeeded(state, run, now);
+    else this.#consumer.reports.failed(state, run, how.failure, now);
     if (state === "completed" && stored.outcome !== how.outcome) {
       const message = `job ${id} has completed, but ${stored.failure.failedReason}`;
-      this.emit(
-        "error",
+      this.#report(
         new EngineError("DISK_FULL", `${message}; set removeOnComplete, or delete keys`),
       );
     }
@@ -352,7 +371,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
       if (!isOutage || !this.#consumer.isWorking) throw error;
       // BullMQ would fail the job with any other error, even if its processor has succeeded. With
       // this one it tries again, which is safe: if the call did take effect, the lock is gone.
-      this.emit("error", error);
+      this.#report(error);
       throw connectionClosed(error);
     }
   }
@@ -376,7 +395,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
       }
     } catch (error) {
       // The job must not run without its data. It is recovered when its lock expires.
-      this.emit("error", error);
+      this.#report(error);
       return undefined;
     }
     // The queue has been obliterated since the claim.

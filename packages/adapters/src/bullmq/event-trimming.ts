@@ -1,11 +1,12 @@
+import type { EngineClient } from "@d-engine/client";
 import { isPassing } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { removeSpan } from "../remove-all.js";
-import { warn } from "../warn.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Meta } from "./queue-meta.js";
 import { textOf } from "./store/cache.js";
 import { readCounts, readEntries, readJson, type Store } from "./store/reads.js";
+import { warnAbout } from "./warn-about.js";
 
 const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;
@@ -73,12 +74,13 @@ export function shedEvents(store: Store, queue: QueueKeys): void {
     if (last !== undefined)
       await removeSpan(store.client, { start: queue.events, end: `${textOf(last.key)}\0` });
   };
-  shed().catch((error: unknown) => onTrimFailed(queue, error));
+  shed().catch((error: unknown) => onTrimFailed(store.client, queue, error));
 }
 
-function onTrimFailed(queue: QueueKeys, error: unknown): void {
+function onTrimFailed(client: EngineClient, queue: QueueKeys, error: unknown): void {
   const isLeftToNextTrim = isPassing(error) || isEngineError(error, "CLOSED");
-  if (!isLeftToNextTrim) warn(`cannot trim the events of ${queue.qualifiedName}`, error);
+  if (!isLeftToNextTrim)
+    warnAbout(client, queue, `cannot trim the events of ${queue.qualifiedName}`, error);
 }
 
 /** A chunk's key ends with the number of its events. */
@@ -101,7 +103,7 @@ async function trimInBackground(
     const [keys = 0] = state.isFirst ? await readCounts(store, [{ prefix: queue.events }]) : [];
     if (!state.isFirst || keys > maxLength) await trimEvents(store, queue, maxLength);
   } catch (error) {
-    onTrimFailed(queue, error);
+    onTrimFailed(store.client, queue, error);
   } finally {
     state.isFirst = false;
     state.untilTrim = Math.max(eventsBetweenTrimsMin, maxLength / 4);

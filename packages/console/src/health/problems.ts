@@ -2,13 +2,14 @@
 import type { NodeReport } from "@d-engine/client";
 import type { LockInfo, ScheduleInfo } from "@d-engine/coordination";
 import type { Outage } from "@d-engine/coordination/internal";
-import { counted, timeText } from "@d-engine/jobs/internal";
+import { counted, isFailing, timeText } from "@d-engine/jobs/internal";
 import type { AnyQueueStatus } from "../queue-types.js";
 import type { Problem } from "./health-types.js";
+import type { MeasuredQueue } from "./measure-queues.js";
 
 /** A queue is stuck once a job has waited this long, or is known to have to. */
 const stuckMs = 60_000;
-/** A queue is failing for this long after a job has run out of attempts. */
+/** A job that has run out of attempts is a problem for this long. */
 const failingMs = 3_600_000;
 const backupLagMs = 60_000;
 /** A member that has not responded to the leader for this long is down, not just slow. */
@@ -120,6 +121,15 @@ export function queueProblems(queue: AnyQueueStatus, now: number): Problem[] {
     });
   }
   return problems;
+}
+
+export function failingProblems(queue: MeasuredQueue, now: number): Problem[] {
+  const { kind: area, name, totals, backingOff = 0 } = queue;
+  if (!isFailing(totals.trend, queue, now)) return [];
+  const { failures, failedAt } = totals.trend;
+  const attempts = `${counted(failures, "has", "have")} failed so far, the latest ${spanText(now - failedAt)} ago`;
+  const jobs = backingOff > 0 ? ` ${counted(backingOff, "job is", "jobs are")} backing off.` : "";
+  return [{ severity: "error", area, name, message: `Most attempts fail: ${attempts}.${jobs}` }];
 }
 
 export function scheduleProblems({ name, state, error, missedAt }: ScheduleInfo): Problem[] {

@@ -3,10 +3,11 @@ import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
 import { listLocks, listSchedules } from "@d-engine/coordination";
 import { dateMsOf, outagesOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
-import { QUEUES_LISTED, readQueueList } from "../queues/queue-catalog.js";
 import type { Health, Problem } from "./health-types.js";
+import { measureQueues } from "./measure-queues.js";
 import {
   contentionOf,
+  failingProblems,
   lockProblems,
   nodeProblems,
   outageProblem,
@@ -45,7 +46,7 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
   };
   const [node, list, schedules, locks] = await Promise.all([
     part("node", status?.()),
-    part("queues", client && readQueueList(client, QUEUES_LISTED)),
+    part("queues", client && measureQueues(client)),
     part("schedules", client && listSchedules(client)),
     part("locks", client && listLocks(client)),
   ]);
@@ -63,6 +64,7 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
     ...(list?.unreadable ?? []).map(({ kind, name, message }): Problem => {
       return { severity: "error", area: kind, name, message: sentence(message) };
     }),
+    ...(list?.measured ?? []).flatMap((queue) => failingProblems(queue, now)),
     ...queues.flatMap((queue) => queueProblems(queue, now)),
     ...(schedules?.schedules ?? []).flatMap(scheduleProblems),
     ...(locks?.locks ?? []).flatMap(lockProblems),
@@ -72,7 +74,8 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
   return { problems, contended, unchecked, node, queues };
 }
 
-async function within<Result>(timeoutMs: number, reading: Promise<Result>): Promise<Result> {
+/** @throws EngineError `WAIT_TIMEOUT` if `reading` takes longer than `timeoutMs` */
+export async function within<Result>(timeoutMs: number, reading: Promise<Result>): Promise<Result> {
   const settled = Promise.allSettled([reading]).then(() => undefined);
   if (await settlesWithin(systemClock, settled, timeoutMs)) return await reading;
   throw new EngineError("WAIT_TIMEOUT", `the store has not responded within ${timeoutMs} ms`);

@@ -125,6 +125,8 @@ export interface QueueMinute {
   readonly completed: number;
   /** The number of jobs that ran out of attempts in this minute. */
   readonly failed: number;
+  /** The number of failed attempts of jobs and steps in this minute, including those in `failed`. */
+  readonly failedAttempts?: number;
   /** The number of waiting jobs near the end of the minute. `undefined` if it is not known. */
   readonly waiting: number | undefined;
   /** How long the jobs that started in this minute had waited on average. `undefined` if none did. */

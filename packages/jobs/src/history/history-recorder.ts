@@ -1,6 +1,7 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { AbstractKvClient, isFull, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
 import {
+  addDuration,
   dateMsOf,
   internalsOf,
   isPassing,
@@ -10,6 +11,7 @@ import {
 import { type Clock, isEngineError, type Timer } from "@d-engine/core";
 import { LIVE } from "../core/presence.js";
 import { sessionOf } from "../core/queue-session.js";
+import { textOf } from "../store/job-record.js";
 import {
   HISTORY,
   type HistorySource,
@@ -17,14 +19,32 @@ import {
   MINUTES,
   minuteOf,
   Tallies,
+  TOTALS,
   writesToAdd,
 } from "./stored-history.js";
+import { AddedTotals, ATTEMPT_OUTCOMES, type AttemptOutcome } from "./stored-totals.js";
 
 /** Figures are stored this long after the first of them, plus up to half as long to spread workers out. */
 const flushDelayMs = 2_000;
 /** A flush this close to the end of a minute also counts the waiting jobs. */
 const sampleWithinMs = 10_000;
 const conflictsMax = 8;
+
+/**
+ * How a run has ended. A run that does not end its attempt is `paused` if it has reached a planned wait,
+ * and otherwise `undecided`.
+ */
+export type RunEnd = AttemptOutcome | "paused" | "undecided";
+
+/** The figures that one flush stores. Each of them also creates the tally of its minute. */
+class Figures extends Tallies {
+  totals = new AddedTotals();
+
+  override clear(): void {
+    super.clear();
+    this.totals = new AddedTotals();
+  }
+}
 
 /**
  * Counts what one worker does, and adds it to the queue's history every few seconds. The figures stay
@@ -40,9 +60,9 @@ export class HistoryRecorder {
   readonly #onError: (error: unknown) => void;
   readonly #closing = new AbortController();
   readonly #forgetClient: (() => void) | undefined;
-  #pending = new Tallies();
+  #pending = new Figures();
   /** The figures that a flush is storing. */
-  #flushing = new Tallies();
+  #flushing = new Figures();
   #flushed: Promise<void> = Promise.resolve();
   /** Set from the first figure until its flush has ended. */
   #timer: Timer | undefined;
@@ -63,16 +83,31 @@ export class HistoryRecorder {
     const tally = this.#pending.get(minute) ?? this.#pending.at(minute);
     tally.started += 1;
     tally.waitedMs += Math.max(0, Math.round(at - since));
+    addDuration(this.#pending.totals.waited, at - since);
     for (let past = minute - 1; past > minute - MINUTES && since < (past + 1) * MINUTE_MS; past--)
       this.#pending.at(past).backlog += 1;
     if (this.#timer === undefined) this.#flushSoon();
   }
 
-  /** Counts a job whose end the store has confirmed. */
-  finished(state: "completed" | "failed", at = dateMsOf(this.#clock)): void {
+  /** Counts the end of a run, or of a step's attempt. `ranMs` is unknown after a crash. */
+  ended(end: RunEnd, id: string, ranMs?: number, at = dateMsOf(this.#clock)): void {
     const minute = Math.floor(at / MINUTE_MS);
-    (this.#pending.get(minute) ?? this.#pending.at(minute))[state] += 1;
+    const tally = this.#pending.get(minute) ?? this.#pending.at(minute);
+    const { outcomes, ran, recent } = this.#pending.totals;
+    if (ranMs !== undefined) addDuration(ran, ranMs);
+    if (end === "completed" || end === "paused") recent.succeeded(id);
+    else if (end !== "undecided") recent.failed(id);
+    if (end !== "paused" && end !== "undecided") {
+      tally[end === "step_retried" ? "retried" : end] += 1;
+      outcomes[ATTEMPT_OUTCOMES.indexOf(end)]! += 1;
+    }
     if (this.#timer === undefined) this.#flushSoon();
+  }
+
+  /** Notes that a step has succeeded in a later `attempt`, which outweighs its failures. */
+  recovered(id: string, attempt: number): void {
+    this.#pending.totals.recent.succeeded(id, attempt);
+    this.ended("undecided", id);
   }
 
   /** Drops the figures that are not stored yet, because the queue has been deleted. */
@@ -107,7 +142,7 @@ export class HistoryRecorder {
 
   async #flush(): Promise<void> {
     if (this.#closing.signal.aborted) return;
-    [this.#flushing, this.#pending] = [this.#pending, new Tallies()];
+    [this.#flushing, this.#pending] = [this.#pending, new Figures()];
     let isWorthRetrying = true;
     try {
       for (let tries = 0; tries < conflictsMax && this.#flushing.size > 0; tries++)
@@ -118,20 +153,23 @@ export class HistoryRecorder {
     }
     // Figures that the store has refused wait for the next job, so an idle queue stays idle.
     const isDue = this.#pending.size > 0 || (isWorthRetrying && this.#flushing.size > 0);
-    this.#pending.add(this.#flushing);
-    this.#flushing = new Tallies();
+    this.#flushing.add(this.#pending);
+    this.#flushing.totals.add(this.#pending.totals);
+    [this.#pending, this.#flushing] = [this.#flushing, new Figures()];
     this.#timer?.cancel();
     this.#timer = undefined;
     if (isDue) this.#flushSoon();
   }
 
   /** Clears `figures` unless it is certain that they were not stored, and that they still should be. */
-  async #tryToStore(figures: Tallies): Promise<void> {
+  async #tryToStore(figures: Figures): Promise<void> {
     const { client, prefix, waiting } = this.#source;
     const { signal } = this.#closing;
     const options = { signal, consistency: "linearizable" } as const;
     const now = dateMsOf(this.#clock);
     figures.keepHourUpTo(minuteOf(now));
+    // The totals are due even if their minutes are too old.
+    if (figures.size === 0) figures.at(minuteOf(now));
     const isMinuteEnding = now % MINUTE_MS >= MINUTE_MS - sampleWithinMs;
     // Every queue that has had a ready job has this key, and deleting the queue removes it.
     const wake = `${prefix}${LIVE}wake`;
@@ -145,9 +183,13 @@ export class HistoryRecorder {
     if (counted !== undefined) figures.at(minuteOf(now)).sample = counted.count;
     const conditions: TxnCondition[] = [{ key: wake, createRevision }];
     const steps: TxnStep[] = [];
-    for (const { key, value, modRevision } of writesToAdd(prefix, stored, figures)) {
-      conditions.push({ key, modRevision });
-      steps.push({ kind: "put", key, value });
+    const entryAt = (name: string) =>
+      stored.entries.find(({ key }) => textOf(key) === prefix + name);
+    const writes = writesToAdd(stored, figures);
+    writes.set(TOTALS, figures.totals.addedTo(entryAt(TOTALS)?.value, now));
+    for (const [name, value] of writes) {
+      conditions.push({ key: prefix + name, modRevision: entryAt(name)?.modRevision ?? 0 });
+      steps.push({ kind: "put", key: prefix + name, value });
     }
     try {
       const { succeeded } = await sessionOf(client).use(

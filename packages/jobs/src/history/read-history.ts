@@ -35,7 +35,7 @@ export async function readHistory(
   // The index is read after the tallies, so that a job which starts in between is not in both.
   const older = isRecorded ? await countOlder(read, source, count, ends) : [];
   return minutes.map((minute, at) => {
-    const { completed, failed, started, waitedMs, backlog, sample } = tallies.at(minute);
+    const { completed, failed, retried, started, waitedMs, backlog, sample } = tallies.at(minute);
     const still = older[at];
     // Only the sample includes jobs that have since been removed without starting.
     const past = still === undefined ? sample : Math.max(still + backlog, sample ?? 0);
@@ -43,6 +43,7 @@ export async function readHistory(
       at: minute * MINUTE_MS,
       completed,
       failed,
+      failedAttempts: failed + retried,
       waiting: minute === current ? count : past,
       waitMs: started === 0 ? undefined : Math.round(waitedMs / started),
     };

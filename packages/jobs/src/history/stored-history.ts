@@ -2,15 +2,25 @@
  * The last hour of a queue, under the queue's prefix. Both kinds of queue use this format:
  *
  *   history/0 … history/6   ten minutes each, as JSON: `{ "MINUTE": ROW }`, where MINUTE counts from 1970
+ *   history/7               the totals, as `{ "NAME": ROW }`; see stored-totals.ts
+ *   history/8               `{ "retried": [MINUTE, COUNT, …] }`, from that minute backward
+ *
+ * A worker of 0.4.0 drops the columns that it does not know, so newer figures have keys of their own. It
+ * ignores their rows, provided that each is an array, and deletes them with the queue. Backups recognize
+ * these keys by their single digit.
  *
  * The keys form a ring instead of having a TTL, because a lease makes an idle leader log the time (rule:
  * time-entries). All workers add to the same keys, so their number does not matter. A key is small,
  * because the store's history keeps each of its versions.
  */
 import type { EngineClient, KeyRange, KeySelection } from "@d-engine/client";
-import { parse, textOf } from "../store/job-record.js";
+import { countsIn } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import { parse } from "../store/job-record.js";
 
 export const HISTORY = "history/";
+export const TOTALS = `${HISTORY}7`;
+const RETRIED = `${HISTORY}8`;
 export const MINUTE_MS = 60_000;
 export const MINUTES = 60;
 
@@ -41,6 +51,8 @@ export interface Place {
 export interface Tally {
   completed: number;
   failed: number;
+  /** The failed attempts of jobs and steps that were not their last. */
+  retried: number;
   started: number;
   /** The sum of the waiting times of the jobs that started. */
   waitedMs: number;
@@ -50,11 +62,21 @@ export interface Tally {
   sample: number | undefined;
 }
 
-/** The fields of a `Tally`, in order. */
+/** The fields of a `Tally` in order, without `retried`. */
 type Row = [number, number, number, number, number, number?];
 
 export function minuteOf(ms: number): number {
   return Math.floor(ms / MINUTE_MS);
+}
+
+/** Decodes one of the keys. A value that is not ours counts as empty, so the next flush replaces it. */
+export function rowsIn(value: Uint8Array | undefined): Readonly<Record<string, unknown>> {
+  try {
+    return Object(value && parse(value));
+  } catch (error) {
+    if (isEngineError(error, "INVALID_RESPONSE")) return {};
+    throw error;
+  }
 }
 
 /** Tallies by their minute. */
@@ -63,10 +85,24 @@ export class Tallies extends Map<number, Tally> {
   static from({ entries }: KeyRange): Tallies {
     const tallies = new Tallies();
     for (const { value } of entries) {
-      for (const [minute, row] of Object.entries(parse<Record<string, Row>>(value))) {
-        const [completed, failed, started, waitedMs, backlog, sample] = row;
-        tallies.set(Number(minute), { completed, failed, started, waitedMs, backlog, sample });
+      const rows = rowsIn(value);
+      for (const [minute, row] of Object.entries(rows)) {
+        if (!/^\d+$/.test(minute)) continue;
+        const [completed = 0, failed = 0, started = 0, waitedMs = 0, backlog = 0, sample] =
+          countsIn(row);
+        Object.assign(tallies.at(Number(minute)), {
+          completed,
+          failed,
+          started,
+          waitedMs,
+          backlog,
+          sample,
+        });
       }
+      const { retried } = rows;
+      const [last = 0, ...counts] = countsIn(retried);
+      for (const [ago, count] of counts.entries())
+        if (count > 0) tallies.at(last - ago).retried = count;
     }
     return tallies;
   }
@@ -75,7 +111,15 @@ export class Tallies extends Map<number, Tally> {
   at(minute: number): Tally {
     let tally = this.get(minute);
     if (tally === undefined) {
-      tally = { completed: 0, failed: 0, started: 0, waitedMs: 0, backlog: 0, sample: undefined };
+      tally = {
+        completed: 0,
+        failed: 0,
+        retried: 0,
+        started: 0,
+        waitedMs: 0,
+        backlog: 0,
+        sample: undefined,
+      };
       this.set(minute, tally);
     }
     return tally;
@@ -84,7 +128,14 @@ export class Tallies extends Map<number, Tally> {
   add(others: Tallies): void {
     for (const [minute, other] of others) {
       const tally = this.at(minute);
-      for (const field of ["completed", "failed", "started", "waitedMs", "backlog"] as const)
+      for (const field of [
+        "completed",
+        "failed",
+        "retried",
+        "started",
+        "waitedMs",
+        "backlog",
+      ] as const)
         tally[field] += other[field];
       tally.sample = other.sample ?? tally.sample;
     }
@@ -97,25 +148,28 @@ export class Tallies extends Map<number, Tally> {
   }
 }
 
-/** A key to write, unless it has changed since `modRevision`. */
-export interface HistoryWrite {
-  readonly key: string;
-  readonly value: string;
-  readonly modRevision: number;
-}
-
-/** Returns the writes that add the tallies of at most one hour to the `stored` keys. */
-export function writesToAdd(prefix: string, stored: KeyRange, added: Tallies): HistoryWrite[] {
+/** Adds the tallies of at most one hour to the `stored` keys. Returns the new values by relative key. */
+export function writesToAdd(stored: KeyRange, added: Tallies): Map<string, string> {
   const sums = Tallies.from(stored);
   sums.add(added);
+  const writes = new Map<string, string>();
   const blockOf = (minute: number) => Math.floor(minute / minutesPerKey);
-  return [...new Set([...added.keys()].map(blockOf))].map((block) => {
-    const key = `${prefix}${HISTORY}${block % keyCount}`;
+  for (const block of new Set([...added.keys()].map(blockOf))) {
     const rows = [...sums].filter(([minute]) => blockOf(minute) === block);
     const value = JSON.stringify(Object.fromEntries(rows.map(([at, one]) => [at, rowOf(one)])));
-    const modRevision = stored.entries.find((one) => textOf(one.key) === key)?.modRevision ?? 0;
-    return { key, value, modRevision };
-  });
+    writes.set(`${HISTORY}${block % keyCount}`, value);
+  }
+  if ([...added.values()].some(({ retried }) => retried > 0)) {
+    // The clock of another worker may be in the next minute already.
+    const last = Math.max(...added.keys()) + 1;
+    const counts = Array.from(
+      { length: MINUTES + 1 },
+      (_, ago) => sums.get(last - ago)?.retried ?? 0,
+    );
+    while (counts.at(-1) === 0) counts.pop();
+    writes.set(RETRIED, JSON.stringify({ retried: [last, ...counts] }));
+  }
+  return writes;
 }
 
 function rowOf({ completed, failed, started, waitedMs, backlog, sample }: Tally): Row {

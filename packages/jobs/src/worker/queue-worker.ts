@@ -17,7 +17,7 @@ import { checkClose } from "../api/argument-checks.js";
 import { jobContexts } from "../api/trace-context.js";
 import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
 import { type Membership, Presence } from "../core/presence.js";
-import { HistoryRecorder } from "../history/history-recorder.js";
+import { HistoryRecorder, type RunEnd } from "../history/history-recorder.js";
 import { historySourceOf } from "../store/history-source.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
 import { ignoresJournals } from "../store/older-workers.js";
@@ -209,6 +209,10 @@ export class QueueWorker<Data> implements Worker {
       pauses: this.#pauses,
       notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false },
       onEnded: (job) => this.#onEnded(job),
+      onStepFailed: (job, failure) => {
+        this.#history.ended("step_retried", job.claim.job.id);
+        job.inContext(() => this.#reports.stepFailure(job.attempt, failure));
+      },
       onFull: (job, error) => this.#onFull(job, error),
     };
   }
@@ -426,7 +430,7 @@ export class QueueWorker<Data> implements Worker {
   #onCrashed({ job, error, data, isFinal, isRecorded }: Crash): void {
     const { membership } = this.#presence;
     if (isRecorded) {
-      if (isFinal) this.#history.finished("failed");
+      this.#history.ended(isFinal ? "failed" : "retried", job.id);
       void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data), isFinal);
     } else if (membership !== undefined && this.#state !== "closed") {
       if (this.#isRunning({ id: job.id, token: job.claim.token })) return;
@@ -483,8 +487,12 @@ export class QueueWorker<Data> implements Worker {
     if (job.claim.isSuspect) this.#suspects.onEnded(job);
     const outcome = job.outcome!;
     if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.doubtMs);
-    if (ending === "recorded" && (outcome.kind === "completed" || job.isFinalFailure))
-      this.#history.finished(outcome.kind === "completed" ? "completed" : "failed", at);
+    if (ending === "recorded" && outcome.kind !== "released") {
+      const startedAt = Math.max(job.claim.job.claim.entry.startedAt, job.claim.since ?? 0);
+      const endedAt = at ?? this.#store.now();
+      const ranMs = outcome.kind === "crashed" ? undefined : endedAt - startedAt;
+      this.#history.ended(runEndOf(job), job.claim.job.id, ranMs, endedAt);
+    }
     if (outcome.kind === "crashed") {
       // Otherwise another worker has recovered the job, or will.
       if (ending === "recorded") void this.#reports.failure(job.error, job.attempt, true);
@@ -603,6 +611,15 @@ export class QueueWorker<Data> implements Worker {
     for (const cleanup of this.#cleanups) cleanup();
     return error;
   }
+}
+
+function runEndOf<Data>(job: RunningJob<Data>): RunEnd {
+  const outcome = job.outcome!;
+  if (outcome.kind === "completed") return "completed";
+  if (outcome.kind === "failed" || outcome.kind === "crashed")
+    return job.isFinalFailure ? "failed" : "retried";
+  const waits = outcome.kind === "parked" ? outcome.pause.waits : [];
+  return waits.length > 0 && waits.every(({ kind }) => kind !== "backoff") ? "paused" : "undecided";
 }
 
 function closedReason(): EngineError {

@@ -5,17 +5,23 @@ import type { JobAttempt } from "../api/handler-types.js";
 import { describeError } from "../api/job-errors.js";
 import type { JobError } from "../api/job-types.js";
 import type { WorkOptions } from "../api/worker-types.js";
+import { failureText, QueueLog } from "../core/queue-log.js";
 import type { QueueStore } from "../store/queue-store.js";
+import type { StepFailure } from "./steps/attempt-port.js";
 
 /** A worker remembers this many warnings about handlers, so that it prints each only once. */
 const misusesMax = 100;
 /** The refusals of a full store differ in their figures, so they are limited by time. */
 const lackOfSpaceEveryMs = 60_000;
 
-/** Tells the program about failed attempts, and about trouble in the worker itself. */
+/**
+ * Reports failed attempts, and trouble in the worker itself. The logger gets all of it, so that adding an
+ * `onError` does not empty the log. A process warning is the last resort.
+ */
 export class WorkerReports<Data> {
   readonly #store: QueueStore;
   readonly #options: WorkOptions<Data>;
+  readonly #log: QueueLog;
   readonly #misuses = new Set<string>();
   readonly #lackedSpaceMs = new Map<string, number>();
   #lastTrouble: string | undefined;
@@ -23,6 +29,7 @@ export class WorkerReports<Data> {
 
   constructor(store: QueueStore, options: WorkOptions<Data>) {
     this.#store = store;
+    this.#log = new QueueLog(store.client, store.name);
     this.#options = options;
   }
 
@@ -33,20 +40,27 @@ export class WorkerReports<Data> {
     isFinal: boolean,
     { step, stepAttempt = 1 }: Partial<JobError> = {},
   ): Promise<void> {
-    const what = `job ${JSON.stringify(job.id)}`;
+    const { id, attempt, attemptsMax } = job;
+    const failure = { isFinal, ...(step && { step, stepAttempt }) };
+    const failed = { id, attempt, attemptsMax, ...failure };
     const { onError } = this.#options;
-    if (!onError) {
-      this.#warn(`attempt ${job.attempt} of ${job.attemptsMax} at ${what} failed`, error);
-      return;
-    }
+    if (this.#log.isEnabled) this.#log.attemptFailed(failed, error);
+    else if (!onError) this.#warn(failureText(failed), error);
+    if (!onError) return;
     try {
-      await runningOn(
-        this.#store.client,
-        async () => await onError(error, job, { isFinal, ...(step && { step, stepAttempt }) }),
-      );
+      await runningOn(this.#store.client, async () => await onError(error, job, failure));
     } catch (thrown) {
-      this.#warn(`onError threw for ${what}`, thrown);
+      this.#warn(`onError threw for job ${JSON.stringify(id)}`, thrown, { id });
     }
+  }
+
+  /** Only the logger hears of a step that will be retried, because the job's attempt goes on. */
+  stepFailure({ id, attempt, attemptsMax }: JobAttempt<Data>, failure: StepFailure): void {
+    const { step, attempt: stepAttempt, error } = failure;
+    const where = `step ${JSON.stringify(step)} of job ${JSON.stringify(id)}`;
+    const what = `attempt ${stepAttempt} of ${failure.attemptsMax} at ${where} failed`;
+    const fields = { event: "attemptFailed", id, attempt, attemptsMax, step, stepAttempt };
+    this.#log.write("warn", what, error, fields);
   }
 
   /** Asks the worker's `backoff` for the delay before a retry. Never throws. */
@@ -62,14 +76,16 @@ export class WorkerReports<Data> {
   }
 
   droppedHook(id: string, error: unknown): void {
-    this.#warn(`job ${JSON.stringify(id)} has failed without the writes of onFailed`, error);
+    this.#warn(`job ${JSON.stringify(id)} has failed without the writes of onFailed`, error, {
+      id,
+    });
   }
 
   misuse(id: string, message: string): void {
     if (this.#misuses.has(message)) return;
     if (this.#misuses.size >= misusesMax) this.#misuses.clear();
     this.#misuses.add(message);
-    this.#warn(`job ${JSON.stringify(id)}`, message);
+    this.#warn(`job ${JSON.stringify(id)}`, message, { id });
   }
 
   unsavedProgress(error: unknown): void {
@@ -82,7 +98,7 @@ export class WorkerReports<Data> {
     if (this.#hasDroppedResult) return;
     this.#hasDroppedResult = true;
     const what = `job ${JSON.stringify(id)} has completed without its result, and others may too`;
-    this.#warn(what, "the store is full; delete keys, or lower keep with configure()");
+    this.#warn(what, "the store is full; delete keys, or lower keep with configure()", { id });
   }
 
   lackOfSpace(what: "the start" | "a step" | "the end", refusal: unknown): void {
@@ -94,7 +110,7 @@ export class WorkerReports<Data> {
 
   /** Warns that the worker cannot work, even if the same error was reported before. */
   outage(what: string, error: unknown): void {
-    this.#warn(what, error);
+    this.#warn(what, error, { level: "error" });
   }
 
   /** Warns once about an error that repeats. */
@@ -104,10 +120,8 @@ export class WorkerReports<Data> {
     this.#lastTrouble = message;
   }
 
-  #warn(what: string, error: unknown): void {
-    // Quoting keeps the control characters in a job's error away from the terminal.
-    const queue = `queue ${JSON.stringify(this.#store.name)}`;
-    const text = `${queue}: ${what}: ${JSON.stringify(describeError(error).message)}`;
-    process.emitWarning(text.replace(/\p{Cc}/gu, "\ufffd"), { code: "D_ENGINE_JOB" });
+  #warn(what: string, error: unknown, { id, level }: { id?: string; level?: "error" } = {}): void {
+    if (this.#log.isEnabled) this.#log.write(level ?? "warn", what, error, { id });
+    else process.emitWarning(this.#log.text(what, error), { code: "D_ENGINE_JOB" });
   }
 }

@@ -18,14 +18,18 @@ export interface MetricRow {
   readonly read: (reading: NodeReading) => readonly Sample[];
 }
 
-/** The current values of a gauge that is defined outside the server. */
+/** The current values of a metric that is defined outside the server. */
 export interface GaugeReading {
   /** The name without the `d_engine_` prefix. */
   readonly name: string;
   readonly help: string;
+  /** @defaultValue "gauge" */
+  readonly kind?: "gauge" | "counter" | "histogram";
   /** The label names, separated by commas. */
   readonly label?: string;
   readonly samples: readonly {
+    /** The part of a histogram that the sample belongs to. */
+    readonly suffix?: "_bucket" | "_sum" | "_count";
     readonly value: number;
     readonly labels?: Readonly<Record<string, string>>;
   }[];

@@ -45,24 +45,8 @@ export class NodeRegistry {
   /** Renders all metrics, and `gauges` with the same labels as the node's own. */
   async text(gauges: readonly GaugeReading[] = []): Promise<string> {
     this.#reading = this.#read();
-    const registries = [this.#registry, this.#registryOf(gauges), processMetrics()];
+    const registries = [this.#registry, registryOf(gauges, this.#labels), processMetrics()];
     return (await Promise.all(registries.map((registry) => registry.metrics()))).join("\n");
-  }
-
-  #registryOf(gauges: readonly GaugeReading[]): Registry {
-    const registry = new Registry();
-    registry.setDefaultLabels(this.#labels);
-    for (const { name, help, label, samples } of gauges) {
-      const labelNames = label?.split(",") ?? [];
-      const gauge = new Gauge({
-        name: METRIC_PREFIX + name,
-        help,
-        labelNames,
-        registers: [registry],
-      });
-      for (const { labels = {}, value } of samples) gauge.set(labels, value);
-    }
-    return registry;
   }
 
   #register({ name, help, kind, label, read }: MetricRow): void {
@@ -91,6 +75,26 @@ export class NodeRegistry {
       }),
     );
   }
+}
+
+/** Renders metrics that have been read already, each with `labels` added. */
+export function readingsText(readings: readonly GaugeReading[], labels: object): Promise<string> {
+  return registryOf(readings, labels).metrics();
+}
+
+function registryOf(readings: readonly GaugeReading[], common: object): Registry {
+  const registry = new Registry();
+  registry.setDefaultLabels(common);
+  for (const { name: ownName, help, kind: type = "gauge", samples } of readings) {
+    const name = METRIC_PREFIX + ownName;
+    const values = samples.map(({ suffix = "", labels, value }) => {
+      return { metricName: name + suffix, labels: { ...labels }, value };
+    });
+    // The library's classes count for themselves, but a registry needs only `get`.
+    const metric = { name, get: () => ({ name, help, type, values }) };
+    registry.registerMetric(metric as unknown as Gauge);
+  }
+  return registry;
 }
 
 /** Renders the metrics of the process. */

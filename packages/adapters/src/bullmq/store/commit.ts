@@ -3,7 +3,7 @@ import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
 import { type EngineError, isEngineError } from "@d-engine/core";
 import { sessionOf } from "@d-engine/jobs/internal";
 import { removeSpan } from "../../remove-all.js";
-import { warn } from "../../warn.js";
+import { warnAbout } from "../warn-about.js";
 import { nameOf, rangeOf, textOf } from "./cache.js";
 import type { Draft, Write } from "./draft.js";
 
@@ -63,7 +63,12 @@ function send(
 async function removeRanges(client: EngineClient, { deletedRanges }: Draft): Promise<void> {
   for (const range of deletedRanges) {
     await removeSpan(client, range).catch((error: unknown) =>
-      warn(`cannot delete the unused keys from ${range.start} to ${range.end}`, error),
+      warnAbout(
+        client,
+        undefined,
+        `cannot delete the unused keys from ${range.start} to ${range.end}`,
+        error,
+      ),
     );
   }
 }

@@ -11,7 +11,6 @@ import {
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { HistoryRecorder, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import { warn } from "../../warn.js";
 import { cardOf, listClient } from "../clients.js";
 import { connectionClosed, isLockGone } from "../errors.js";
 import { historySourceOf } from "../history-source.js";
@@ -21,6 +20,8 @@ import { listedName, type QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import type { Draft } from "../store/draft.js";
 import { readEntries } from "../store/reads.js";
+import { warnAbout } from "../warn-about.js";
+import { AttemptReports } from "./attempt-reports.js";
 import { type Claim, claim, LATER } from "./claim.js";
 import { type Ending, Exchanger } from "./exchanger.js";
 import { type HeldJob, HeldJobs } from "./held-jobs.js";
@@ -55,6 +56,7 @@ const unreportedStallsMax = 10_000;
 
 /** The side of a backend that takes jobs: registration, claims, waiting and recovery. */
 export class Consumer {
+  readonly reports: AttemptReports;
   readonly #setup: ConsumerSetup;
   readonly #exchanger: Exchanger;
   readonly #sleepers = new Set<() => void>();
@@ -89,6 +91,7 @@ export class Consumer {
 
   constructor(setup: ConsumerSetup) {
     this.#setup = setup;
+    this.reports = new AttemptReports(setup.store, setup.queue, () => this.history);
     this.#exchanger = new Exchanger(setup.store, setup.queue, () => this.#claimant);
     this.#held = new HeldJobs(setup.store, (job) => void this.#endGrace(job));
   }
@@ -102,7 +105,7 @@ export class Consumer {
     if (this.#isClosed) return undefined;
     const { store, queue } = this.#setup;
     this.#history ??= new HistoryRecorder(historySourceOf(store.client, queue), (error) =>
-      warn(`cannot store the history of ${queue.qualifiedName}`, error),
+      warnAbout(store.client, queue, `cannot store the history of ${queue.qualifiedName}`, error),
     );
     return this.#history;
   }
@@ -462,7 +465,9 @@ export class Consumer {
       if (this.#isClosed || this.#isStopping) return;
       const isAlive = (worker: string) => this.#presence?.has(worker) ?? false;
       const stallsMax = options.maxStalledCount ?? 1;
-      const ids = await recoverStalled(store, queue, { stallsMax, isAlive });
+      const runs = await recoverStalled(store, queue, { stallsMax, isAlive });
+      for (const run of runs) this.reports.stalled(run);
+      const ids = runs.map(({ id }) => id);
       this.#stalls = this.#stalls.concat(ids).slice(-unreportedStallsMax);
     });
     this.#recovery = Promise.allSettled([recovery]);

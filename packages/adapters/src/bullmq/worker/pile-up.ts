@@ -1,7 +1,7 @@
-import { warn } from "../../warn.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import { readCounts } from "../store/reads.js";
+import { warnAbout } from "../warn-about.js";
 
 /** The memory that a job takes besides its payload and its result. */
 const jobOverheadBytes = 1_000;
@@ -41,7 +41,9 @@ export class PileUp {
     if ((count * this.#bytes) / this.#jobs < warnAtBytes || queues.has(qualifiedName)) return;
     queues.add(qualifiedName);
     const option = this.#state === "completed" ? "removeOnComplete" : "removeOnFail";
-    warn(
+    warnAbout(
+      this.#store.client,
+      this.#queue,
       `the BullMQ queue ${JSON.stringify(qualifiedName)} keeps ${count} ${this.#state} jobs in memory, ` +
         `and they will fill the store; set ${option}, and remove the old ones with queue.clean()`,
     );

@@ -3,6 +3,7 @@ import { StoredJob } from "../jobs/stored-job.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import { parsed, readEntries, readTexts } from "../store/reads.js";
+import type { EndedRun } from "./attempt-reports.js";
 
 /** A record can have 1 MiB. */
 const recordsPerRead = 50;
@@ -15,10 +16,10 @@ export async function recoverStalled(
   store: Batcher,
   queue: QueueKeys,
   { stallsMax, isAlive }: { stallsMax: number; isAlive: (worker: string) => boolean },
-): Promise<string[]> {
+): Promise<EndedRun[]> {
   // Each job goes before those already returned, so the oldest must come last.
   const active = await readEntries(store, { prefix: queue.index.active }, { order: "descending" });
-  const recovered: string[] = [];
+  const recovered: EndedRun[] = [];
   for (let from = 0; from < active.length; from += recordsPerRead) {
     const ids = active.slice(from, from + recordsPerRead).map(({ text }) => text);
     const keys = ids.map((id) => queue.of("job", id));
@@ -33,15 +34,15 @@ export async function recoverStalled(
         store.move(queue, (draft) => recover(new StoredJob(draft, queue, id), stallsMax)),
       ),
     );
-    recovered.push(...suspects.filter((_, at) => moved[at]));
+    recovered.push(...moved.flatMap((run) => run ?? []));
   }
   return recovered.reverse();
 }
 
-function recover(job: StoredJob, stallsMax: number): boolean {
+function recover(job: StoredJob, stallsMax: number): EndedRun | undefined {
   const { draft, queue } = job;
   const { index, repeatJobKey, stalledCounter = 0 } = job.record;
-  if (index !== "active" || (job.lockToken !== undefined && !job.isOrphan)) return false;
+  if (index !== "active" || (job.lockToken !== undefined && !job.isOrphan)) return undefined;
   job.update({ stalledCounter: stalledCounter + 1 });
   const isScheduled = repeatJobKey !== undefined && draft.has(queue.of("scheduler", repeatJobKey));
   if (stalledCounter >= stallsMax && !isScheduled) {
@@ -50,5 +51,5 @@ function recover(job: StoredJob, stallsMax: number): boolean {
   job.makeReady({ priority: 0, isFirst: true });
   job.emit("waiting", { prev: "active" });
   job.emit("stalled");
-  return true;
+  return { id: job.id, record: job.record };
 }

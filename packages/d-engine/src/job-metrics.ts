@@ -1,0 +1,36 @@
+import type { RemoteClient } from "@d-engine/client";
+import { readJobMetrics, within } from "@d-engine/console/internal";
+import { isEngineError } from "@d-engine/core";
+import { readingsText } from "@d-engine/server/internal";
+import { isRemote } from "./check-health.js";
+import type { Engine } from "./engine.js";
+
+/** Prometheus gives up on a scrape after this long, by default. */
+const timeoutMs = 10_000;
+
+/**
+ * Returns the metrics of all queues and schedules in Prometheus's text format. Serve them as
+ * `text/plain` on a private route. They come from the store, so every process reports the same
+ * figures, and the counters survive restarts.
+ *
+ * It covers up to 100 queues of each kind and 100 schedules. If there are more, or the user may
+ * not list some, `d_engine_queues_omitted` or `d_engine_schedules_omitted` is 1.
+ *
+ * @example
+ * app.get("/metrics", async (_request, response) => {
+ *   response.type("text/plain").send(await jobMetrics(engine));
+ * });
+ * @throws EngineError `WAIT_TIMEOUT` after ten seconds; the error of a read that fails;
+ *   `PERMISSION_DENIED` if the user may list neither queues nor schedules; `INVALID_REQUEST` if
+ *   `source` is neither an engine nor a client from `connect`
+ */
+export async function jobMetrics(source: Engine | RemoteClient): Promise<string> {
+  const [client, { clusterId: cluster }] = isRemote("jobMetrics", source)
+    ? [source, source.connectOptions]
+    : [source.client(), source.identity];
+  const { readings, errors } = await within(timeoutMs, readJobMetrics(client));
+  // A scrape that succeeded without the queues would look as if all were well.
+  for (const error of errors)
+    if (errors.length > 1 || !isEngineError(error, "PERMISSION_DENIED")) throw error;
+  return await readingsText(readings, cluster === undefined ? {} : { cluster });
+}

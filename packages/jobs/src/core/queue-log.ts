@@ -1,0 +1,70 @@
+import type { EngineClient } from "@d-engine/client";
+import { loggerOf } from "@d-engine/coordination/internal";
+import type { LogFields } from "@d-engine/core";
+import { describeError } from "../api/job-errors.js";
+
+/** A failed attempt of a job, or of one of its steps. */
+export interface FailedAttempt {
+  readonly id: string;
+  readonly attempt: number;
+  readonly attemptsMax: number;
+  readonly isFinal: boolean;
+  readonly step?: string | undefined;
+  readonly stepAttempt?: number | undefined;
+}
+
+/** Writes the lines about a queue of either kind to the engine's logger, if there is one. */
+export class QueueLog {
+  readonly #client: EngineClient;
+  readonly #fields: { readonly queue: string; readonly kind?: "bullmq" };
+
+  constructor(client: EngineClient, queue: string, kind?: "bullmq") {
+    this.#client = client;
+    this.#fields = { queue, ...(kind && { kind }) };
+  }
+
+  get isEnabled(): boolean {
+    return loggerOf(this.#client) !== undefined;
+  }
+
+  attemptFailed(failed: FailedAttempt, error: unknown): void {
+    const { isFinal, ...fields } = failed;
+    const where = failed.step === undefined ? "" : ` in step ${JSON.stringify(failed.step)}`;
+    const event = isFinal ? "jobFailed" : "attemptFailed";
+    this.write(isFinal ? "error" : "warn", failureText(failed) + where, error, {
+      event,
+      ...fields,
+    });
+  }
+
+  /** `fields` must not contain a job's data. */
+  write(level: "warn" | "error", what: string, error: unknown, fields?: LogFields): void {
+    const logger = loggerOf(this.#client);
+    if (logger === undefined) return;
+    const all = { event: "workerTrouble", ...this.#fields, ...fields, error: loggedError(error) };
+    const known = Object.entries(all).filter(([, value]) => value !== undefined);
+    logger[level](this.text(what, error), Object.fromEntries(known));
+  }
+
+  /** Quoting keeps the control characters in a job's error away from the terminal. */
+  text(what: string, error: unknown): string {
+    const queue = `queue ${JSON.stringify(this.#fields.queue)}`;
+    const text = `${queue}: ${what}: ${JSON.stringify(describeError(error).message)}`;
+    return text.replace(/\p{Cc}/gu, "\ufffd");
+  }
+}
+
+export function failureText({ id, attempt, attemptsMax }: FailedAttempt): string {
+  return `attempt ${attempt} of ${attemptsMax} at job ${JSON.stringify(id)} failed`;
+}
+
+/**
+ * Copies only what a job's record would keep. The other properties of an error often hold the job's data or
+ * a secret, as the request in the error of an HTTP client does.
+ */
+function loggedError(thrown: unknown): Error {
+  const { name, message, stack = `${name}: ${message}` } = describeError(thrown);
+  const printable = (text: string) => text.replace(/[^\P{Cc}\n\t]/gu, "\ufffd");
+  const error = new Error(printable(message));
+  return Object.assign(error, { name: printable(name), stack: printable(stack) });
+}
