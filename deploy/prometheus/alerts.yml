@@ -81,6 +81,15 @@ groups:
           description: >-
             Free some space. Until then, the node accepts no writes, and another one leads if it has room.
 
+      - alert: DEngineStoreFull
+        expr: max by (cluster) (d_engine_store_full) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of {{ $labels.cluster }} is full
+          description: It refuses new jobs and keys. `d-engine space` shows what takes up the space.
+
       - alert: DEngineWritesRefused
         expr: sum by (cluster, node) (rate(d_engine_proposals_refused_total{reason=~"rate_limited|log_full"}[5m])) > 0
         for: 5m

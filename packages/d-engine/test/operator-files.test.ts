@@ -1,6 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
+import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../src/index.js";
 import { groupingLabelsIn, metricsIn } from "./promql.js";
@@ -27,7 +29,7 @@ interface Panel {
 }
 
 const deploy = join(import.meta.dirname, "..", "..", "..", "deploy");
-const dashboard = JSON.parse(readFileSync(join(deploy, "grafana", "d-engine.json"), "utf8")) as {
+interface Dashboard {
   readonly title: string;
   readonly uid: string;
   readonly id: null;
@@ -36,13 +38,15 @@ const dashboard = JSON.parse(readFileSync(join(deploy, "grafana", "d-engine.json
   readonly templating: {
     readonly list: readonly { name: string; type: string; definition?: string }[];
   };
-};
-const panels = dashboard.panels.filter(({ type }) => type !== "row");
+}
 
 /** Each alert's name, full text, and expression collapsed to one line. */
-const alerts = readFileSync(join(deploy, "prometheus", "alerts.yml"), "utf8")
-  .split(/^ +- alert: /m)
-  .slice(1)
+const alerts = ["alerts.yml", "job-alerts.yml"]
+  .flatMap((file) =>
+    readFileSync(join(deploy, "prometheus", file), "utf8")
+      .split(/^ +- alert: /m)
+      .slice(1),
+  )
   .map((text) => ({
     name: text.slice(0, text.indexOf("\n")),
     text,
@@ -62,7 +66,14 @@ beforeAll(async () => {
     adminListen: "127.0.0.1:0",
   });
   await engine.waitReady();
-  await engine.admin.addMember({ id: 2, address: "127.0.0.1:9", status: "readOnly" });
+  await queue(engine.client(), "mails").add(1);
+  await engine.client().put("_coordination/bullmq/mails/meta", "{}");
+  await engine.client().put("_coordination/schedule/report/record", "0 done");
+  await engine.admin.addMember({
+    id: 2,
+    address: `127.0.0.1:${await freePort()}`,
+    status: "readOnly",
+  });
   // Disk metrics lag by one scrape, so scrape until they appear.
   for (let look = 0; !shown.has("d_engine_disk_free_bytes") && look < 100; look += 1) {
     const response = await fetch(`http://${engine.adminAddress}/metrics`);
@@ -105,7 +116,7 @@ function labelsLeft(expression: string): readonly string[] {
   return ["job", "instance", ...own];
 }
 
-describe("deploy/prometheus/alerts.yml", () => {
+describe("deploy/prometheus", () => {
   it.each(alerts)("$name uses only metrics and labels that a node exposes", (alert) => {
     expect(missingIn(alert.expr)).toEqual([]);
     const named = [...alert.text.matchAll(/\$labels\.(\w+)/g)].map(([, label]) => label);
@@ -116,14 +127,22 @@ describe("deploy/prometheus/alerts.yml", () => {
   });
 });
 
-describe("deploy/grafana/d-engine.json", () => {
-  it("is a valid Grafana 10 dashboard with data source and node variables", () => {
-    expect(dashboard).toMatchObject({ title: "d-engine", uid: "d-engine", id: null });
+describe.each([
+  { uid: "d-engine", title: "d-engine", variable: "node" },
+  { uid: "d-engine-jobs", title: "d-engine jobs", variable: "queue" },
+])("the dashboard $uid", ({ variable, ...names }) => {
+  const dashboard: Dashboard = JSON.parse(
+    readFileSync(join(deploy, "grafana", `${names.uid}.json`), "utf8"),
+  );
+  const panels = dashboard.panels.filter(({ type }) => type !== "row");
+
+  it("is a valid Grafana 10 dashboard with its variables", () => {
+    expect(dashboard).toMatchObject({ ...names, id: null });
     expect(dashboard.schemaVersion).toBeGreaterThanOrEqual(36);
     expect(dashboard.templating.list.map(({ name, type }) => `${name} ${type}`)).toEqual([
       "datasource datasource",
       "cluster query",
-      "node query",
+      `${variable} query`,
     ]);
     for (const { definition } of dashboard.templating.list) {
       if (definition !== undefined) expect(missingIn(definition)).toEqual([]);
