@@ -30,7 +30,7 @@ export type { KeyRange } from "./prefix-range.js";
 export { lowestByte, prefixRange, shortBound, shortSpan, spanRange } from "./prefix-range.js";
 export { answerRange } from "./query/answer-query.js";
 export { pairOf, readRange } from "./query/read-range.js";
-export { readRecords, selectRange } from "./query/select-range.js";
+export { readRecords } from "./query/select-range.js";
 export { recordsInParts } from "./query-in-parts.js";
 export type { KvRecord } from "./records/record.js";
 export { recordValue } from "./records/record.js";

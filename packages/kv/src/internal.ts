@@ -21,6 +21,7 @@ export { Pager, type PageSizes } from "./pages/pager.js";
 export { PART_BYTES } from "./parts.js";
 export { PlainLock } from "./plain-lock.js";
 export { type DeferringQuery, deferredPairOf, type ListedPair } from "./query/read-range.js";
+export { selectRange } from "./query/select-range.js";
 export { recordValue, valueBytes } from "./records/record.js";
 export { DiskReserve } from "./room/disk-reserve.js";
 export { NO_QUOTA } from "./room/memory-quota.js";

@@ -1,7 +1,8 @@
 import { setImmediate } from "node:timers/promises";
 import type { KvQuery, SelectiveRangeQuery } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
-import { readRange, selectRange } from "@d-engine/kv";
+import { readRange } from "@d-engine/kv";
+import { selectRange } from "@d-engine/kv/internal";
 import type { GaugeReading, Logger, StartedKvNode } from "@d-engine/server";
 import type { ClientStore, ResultOf } from "../store/store.js";
 import { StoreClient } from "../store/store-client.js";

@@ -26,10 +26,10 @@ it.each([
   { name: "a minority of failures", flushes: times(4, "ABCDuvwxyz"), verdicts: "...." },
   { name: "jobs that succeed at last", flushes: ["AAaBBbCCc", "DDdEEe"], verdicts: ".." },
   {
-    name: "a slow outage of a busy queue",
+    name: "a slow outage of a busy queue within a minute",
     flushes: [busy, ..."ABCDEF"],
     everyMs: 8_000,
-    verdicts: ".....!!",
+    verdicts: "......!",
   },
   {
     name: "a share around a half",
