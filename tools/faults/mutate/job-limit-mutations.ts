@@ -174,8 +174,8 @@ export const jobLimitMutations: readonly Mutation[] = [
     name: "job-error-report-not-awaited",
     breaks: "a closing engine waits for onError",
     file: "packages/jobs/src/worker/worker-reports.ts",
-    find: "runningOn(this.#store.client, async () => await onError(error, job, { isFinal }))",
-    replace: "onError(error, job, { isFinal })",
+    find: "runningOn(this.#store.client, async () => await onError(error, job, failure))",
+    replace: "onError(error, job, failure)",
     tests: ["packages/jobs/test/ways-out.test.ts"],
   },
   {
