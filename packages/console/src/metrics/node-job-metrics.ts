@@ -1,6 +1,5 @@
-import { setImmediate } from "node:timers/promises";
 import type { KvQuery, SelectiveRangeQuery } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
+import { invariant, realTime } from "@d-engine/core";
 import { readRange } from "@d-engine/kv";
 import { selectRange } from "@d-engine/kv/internal";
 import type { GaugeReading, Logger, StartedKvNode } from "@d-engine/server";
@@ -38,7 +37,7 @@ function viewOf({ node }: StartedKvNode): ClientStore {
     async query<Query extends KvQuery>(query: Query) {
       invariant(query.kind === "range", "metrics only read ranges");
       while (workLeft <= 0) {
-        nextSlice ??= setImmediate().then(() => {
+        nextSlice ??= new Promise<void>((resolve) => realTime.setImmediate(resolve)).then(() => {
           [workLeft, nextSlice] = [workPerSlice, undefined];
         });
         await nextSlice;
