@@ -89,6 +89,28 @@ describe("a queue", () => {
     });
   });
 
+  it("is not failing while long jobs get past their failed steps", async () => {
+    const { engine, jobs } = await testQueue();
+    await jobs.addMany(numbers(6).map((data) => ({ data })));
+    let passed = 0;
+    const worker = jobs.work(
+      async (job) => {
+        await job.step("flaky", ({ attempt }) => attempt > 1 || refuse(), {
+          attempts: 2,
+          backoff: { fixedMs: 0 },
+        });
+        await job.step("long", () => ++passed && forever());
+      },
+      { concurrency: 6 },
+    );
+    await expect.poll(() => passed).toBe(6);
+    await worker.close({ timeoutMs: 1 });
+    expect(await scrape(engine)).toMatchObject({
+      "queue_attempts_total q step_retried": 6,
+      "queue_failing q": 0,
+    });
+  });
+
   it("has histograms of waiting time and run time", async () => {
     const bed = await testQueue();
     await bed.jobs.add(1);

@@ -213,6 +213,7 @@ export class QueueWorker<Data> implements Worker {
         this.#history.ended("step_retried", job.claim.job.id);
         job.inContext(() => this.#reports.stepFailure(job.attempt, failure));
       },
+      onStepRecovered: (job, attempt) => this.#history.recovered(job.claim.job.id, attempt),
       onFull: (job, error) => this.#onFull(job, error),
     };
   }
