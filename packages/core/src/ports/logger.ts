@@ -2,8 +2,8 @@
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Receives a node's log messages. `console` satisfies this interface. Methods must not throw or
- * block, because they are called during role changes and failure handling.
+ * Receives a node's log messages. `console`, pino and winston fit as they are. Methods must not throw
+ * or block, because they are called during role changes and failure handling.
  */
 export interface Logger {
   info(message: string, fields?: LogFields): void;
@@ -13,6 +13,8 @@ export interface Logger {
    * Number of lines dropped because the output was not being read, if the logger can drop lines.
    */
   readonly linesDropped?: number;
+  /** Unused. Without a symbol key, TypeScript takes `linesDropped` for a level in `logger: pino()`. */
+  readonly [Symbol.toStringTag]?: unknown;
 }
 
 /** A logger that discards everything. The default for an embedded engine. */
