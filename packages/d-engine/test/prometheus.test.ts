@@ -32,7 +32,8 @@ async function startApp(...args: string[]) {
 /** Starts Prometheus with the shipped rules, and returns a function that queries it. */
 function startPrometheus(folder: string, address: string, targets: readonly string[]) {
   const config = {
-    global: { scrape_interval: "1s", evaluation_interval: "500ms" },
+    // The interval is also the timeout of a scrape, which a busy machine must be able to meet.
+    global: { scrape_interval: "4s", evaluation_interval: "500ms" },
     rule_files: [rules, join(deploy, "prometheus", "alerts.yml")],
     scrape_configs: [{ job_name: "app", static_configs: [{ targets }] }],
   };

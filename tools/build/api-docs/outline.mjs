@@ -123,7 +123,7 @@ own web server, and \`checkHealth\` returns the problems that the page would sho
     first: [
       section(
         "Serve the console and check health",
-        "consoleHandler consoleFetchHandler checkHealth",
+        "consoleHandler consoleFetchHandler checkHealth jobMetrics",
       ),
     ],
     last: [],
