@@ -5,6 +5,7 @@ import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import { PermanentFailure, type Queue, queue } from "@d-engine/jobs";
 import { Queue as BullQueue } from "bullmq";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { QueueStore } from "../../../jobs/src/store/queue-store.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/index.js";
 import { capture } from "../captured-io.js";
@@ -272,5 +273,109 @@ describe("queue retry, remove, pause and resume", () => {
       out: "",
       err: expect.stringContaining(message),
     });
+  });
+});
+
+describe("an incident", () => {
+  it("is found by its group or its data, and repaired without ending a planned delay", async () => {
+    const jobs = queue<string>(engine.client(), "incident", {
+      defaults: { backoff: { fixedMs: 3_600_000 } },
+    });
+    await jobs.add("later", { id: "planned", delayMs: 3_600_000 });
+    await jobs.addMany(["down", TRICKY].map((data) => ({ data })));
+    await jobs.addMany(
+      ["down", "down", TRICKY].map((data, at) => ({ id: `j${at}`, data, attempts: 1 })),
+    );
+    const worker = jobs.work(
+      (job) => job.step(job.data, () => Promise.reject(new Error(job.data))),
+      { onError: () => undefined },
+    );
+    await expect(jobs.result("j2")).rejects.toThrow();
+    await worker.close();
+    const { out } = await run("failures", "incident");
+    const [, key = ""] = /^(f-\w+) +2 +1 .* down +Error: down$/m.exec(out) ?? [];
+    const [listed, one] = [await run("show", "incident"), await run("show", "incident", "j2")];
+    expect(listed.out).toMatch(/WORKERS +BACKING OFF\n.* 0 +2\n/);
+    expect(listed.out).toMatch(/^j0 .* down \(attempt 1\) +Error: down/m);
+    expect(one.out).toMatch(/^failed step <b>.*, after 1 attempt$/m);
+    expect(out + listed.out + one.out).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]|^\\u001b/mu);
+    expect((await run("failures", "incident", "--limit", "1")).err).toContain(" of 6 failed and");
+    expect((await json("show", "incident", "--only", "planned")).jobs).toMatchObject([
+      { id: "planned" },
+    ]);
+    expect((await json("show", "incident", "--failure", key)).jobs).toHaveLength(3);
+    const { next } = await json("search", "incident", "DOWN", "--limit", "1");
+    expect((await run("search", "incident", "DOWN", "--after", next)).out).toContain(
+      "found 2 jobs; searched 6 of 6",
+    );
+    for (const wrong of [
+      ["--all", "--failure", ""],
+      ["planned", "--only", "backoff"],
+    ])
+      expect((await run("run", "incident", ...wrong)).code).not.toBe(0);
+    expect(await json("retry", "incident", "--failure", key)).toEqual({ retried: 2 });
+    expect(await json("run", "incident", "--failure", key)).toEqual({ started: 1 });
+    expect(await json("run", "incident", "--all", "--only", "backoff")).toEqual({ started: 1 });
+  });
+
+  it("shows the step that is taking long", async () => {
+    const client = engine.client();
+    const { keys } = new QueueStore(client, "slow");
+    await using _ = await troubledQueue(client, "slow");
+    // This is what the worker would store after five seconds.
+    const token = (await client.range(keys.active("running"))).entries[0]!.createRevision;
+    const steps = [{ name: "up\nload", startedAt: 0, attempt: 2 }];
+    await client.put(keys.runningSteps("running"), JSON.stringify({ token, steps }));
+    const step = String.raw`step "up\nload" (attempt 2, since 1970-01-01T00:00:00Z)`;
+    expect((await run("show", "slow", "running")).out).toContain(`running     ${step}`);
+    const { out } = await run("show", "slow");
+    expect(out).toContain(`It is running ${step}.`);
+    expect(out).toMatch(/^longest run job "running" since .*, in step "up\\nload" since 1970/m);
+  });
+});
+
+describe("queue output", () => {
+  it("prints what is stored, or follows the job to its end", async () => {
+    const jobs = queue(engine.client(), "talking");
+    await jobs.add(null, { id: "a", backoff: { fixedMs: 1 } });
+    expect(await run("output", "talking", "a")).toMatchObject({ code: 0, out: "" });
+    const { io, result } = capture();
+    // The job ends only after the command has printed something.
+    const flushed = async () => void (await jobs.send("a", "seen"));
+    const followed = runCli(["queue", "output", "talking", "a", "-f", "--data-dir", folder], {
+      ...io,
+      flushed,
+    });
+    await using _ = jobs.work(
+      async (job) => {
+        await job.step("say", () => {
+          job.emit(job.attempt === 1 ? TRICKY : { n: 1 });
+          if (job.attempt === 1) throw new Error("again");
+        });
+        await job.waitFor("seen");
+        job.emit("bye");
+      },
+      { onError: () => undefined },
+    );
+    expect(await followed).toBe(0);
+    expect(
+      result()
+        .out.replaceAll(/^\d\S+ +/gm, "")
+        .split("\n"),
+    ).toEqual([
+      String.raw`say  <b>"\\\n\u001b[2J\u202e`,
+      '-- step "say" has started over',
+      'say  {"n":1}',
+      "-  bye",
+      "",
+    ]);
+    const { cursor } = JSON.parse(
+      (await run("output", "talking", "a", "--json")).out.split("\n")[2]!,
+    );
+    expect(await json("output", "talking", "a", "--after", cursor)).toMatchObject({
+      value: "bye",
+      at: time,
+    });
+    expect((await run("output", "talking", "missing")).code).toBe(3);
   });
 });

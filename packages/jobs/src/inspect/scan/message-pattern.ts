@@ -4,11 +4,11 @@
 const charsMax = 400;
 
 const statusNumber =
-  /(?<![\w.,/$€£#-])(?:40\d|41[0-8]|42[1-9]|431|451|50[0-8]|52\d|53[05]|55[0-4])(?![\w/-]|[.,]\d)/g;
+  /(?<![a-zA-Z\d.,/$€£#-])(?:40\d|41[0-8]|42[1-9]|431|451|50[0-8]|52\d|53[05]|55[0-4])(?![\w/-]|[.,]\d)/g;
 const beforeStatus =
-  /(?:^|[([]|(?:status|code|http(?:\/[\d.]+)?|error|failed|returned|respon(?:se|ded)|answered|replied|said|says|got|received|api|server|service|upstream|gateway)(?: with| of| an?| was)?["':= ]*|\/\S* (?:-> )?)$/i;
+  /(?:^|[([]|(?:status|code|http(?:\/[\d.]+)?|error|failed|returned|respon(?:se|ded)|answered|replied|said|says|got|received|api|server|service|upstream|gateway)(?: with| of| an?| was)?["':=_ ]*|\/\S* (?:-> )?)$/i;
 const afterStatus =
-  /^:? \(?(?:Bad |Unauthorized|Payment Req|Forbidden|Not |Conflict|Gone|Unprocessable|Too Many|Internal |Service |Gateway |status|response|error)/;
+  /^:? \(?(?:Bad |Unauthorized|Payment Req|Forbidden|Not |Conflict|Gone|Unprocessable|Too Many|Internal |Service |Gateway |unauthorized|forbidden|too many|service unav|status|response|error)/;
 /** A number after a colon is a status, unless the text before it suggests an id or an amount. */
 const beforeValue =
   /(?:id|no\.?|number|order|user|customer|account|invoice|job|item|row|line|amount|total|price|balance|funds|size|count|limit|found|(?:such|unknown|invalid|missing) \w+)"?: $/i;
@@ -45,7 +45,7 @@ export function messagePattern(message: string): string {
 
 function isStatus(whole: string, after: string): boolean {
   const before = whole.slice(-100);
-  if (afterAmount.test(after)) return false;
+  if (afterAmount.test(after) || /\bexpected (?!20\d|2xx)\d/i.test(before)) return false;
   if (beforeStatus.test(before) || afterStatus.test(after)) return true;
   return before.endsWith(": ") && !beforeValue.test(before);
 }
@@ -53,7 +53,14 @@ function isStatus(whole: string, after: string): boolean {
 function masked(text: string): string {
   return variableParts
     .reduce((rest, part) => rest.replaceAll(part, "*"), text)
-    .replaceAll(/[\w*+-]+/g, (word) => (/[\d*]/.test(word) ? "*" : word))
+    .replaceAll(/[\w*+-]+/g, (word) => (isId(word) ? "*" : word))
     .replaceAll(/(["'`])\*\1/g, "*")
     .replaceAll(/\*(?:[ .,:/]*\*)+/g, "*");
+}
+
+/** A random id may lack digits, but it then has more capitals than a name in camel case. */
+function isId(word: string): boolean {
+  if (/[\d*]/.test(word)) return true;
+  const capitals = word.length < 12 ? 0 : (word.match(/[A-Z]/g)?.length ?? 0);
+  return capitals > 0.3 * word.length && /[a-z].*[A-Z].*[a-z].*[A-Z]/.test(word);
 }
