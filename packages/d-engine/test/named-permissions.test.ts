@@ -194,6 +194,7 @@ describe("a permission for a queue", () => {
     const { id } = await mails.add(1);
     await engine.auth.grantPermission(role, "read", { queue: "mails" });
     expect(await mails.inspect(id)).toMatchObject({ data: 1 });
+    expect([(await mails.search("1")).total, (await mails.failures()).total]).toEqual([1, 0]);
     await expect(mails.add(2)).rejects.toMatchObject(denied);
     await engine.auth.revokePermission(role, { prefix: "_coordination/jobs/mails/" });
     await engine.auth.revokePermission(role, { queue: "mails" });
