@@ -119,7 +119,9 @@ describe("why jobs wait", () => {
     });
     const { minutes } = await json("history", "limited");
     expect([minutes.length, minutes.at(-1)]).toMatchObject([60, { at: time, waiting: 1 }]);
-    expect((await run("history", "limited")).out).toMatch(/^MINUTE +COMPLETED +FAILED +WAITING/);
+    expect((await run("history", "limited")).out).toMatch(
+      /^MINUTE +COMPLETED +FAILED +WAITING .*FAILED ATTEMPTS/,
+    );
   });
 
   it("is in status, which points to a queue with a similar name", async () => {

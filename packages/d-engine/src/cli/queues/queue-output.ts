@@ -109,16 +109,20 @@ export function jsonQueue(status: AnyQueueStatus): object {
 export function historyTable(minutes: readonly QueueMinute[]): string[] {
   const rows = minutes
     .filter(
-      ({ completed, failed, waiting, waitMs }) =>
-        completed || failed || waiting || waitMs !== undefined,
+      ({ completed, failed, failedAttempts, waiting, waitMs }) =>
+        completed || failed || failedAttempts || waiting || waitMs !== undefined,
     )
-    .map(({ at, completed, failed, waiting, waitMs }) => [
+    .map(({ at, completed, failed, failedAttempts, waiting, waitMs }) => [
       timeCell(at),
       ...[completed, failed, waiting ?? ""].map(String),
       durationCell(waitMs),
+      String(failedAttempts ?? ""),
     ]);
   if (rows.length === 0) return ["no job has waited, started or finished in the last hour"];
-  return table(["MINUTE", "COMPLETED", "FAILED", "WAITING", "AVERAGE WAIT"], rows);
+  return table(
+    ["MINUTE", "COMPLETED", "FAILED", "WAITING", "AVERAGE WAIT", "FAILED ATTEMPTS"],
+    rows,
+  );
 }
 
 export function jsonMinute({ at, waiting, waitMs, ...counts }: QueueMinute): object {
