@@ -59,6 +59,8 @@ describe("the kind of an error", () => {
     new Error(""),
     withFields({ code: "E1" }),
     withFields({ code: "E2" }),
+    withFields({ status: 401 }),
+    withFields({ status: 503 }),
     causedBy(withFields({ code: "ENOTFOUND" })),
     causedBy(new Error("certificate has expired")),
     causedBy("no route"),
