@@ -132,6 +132,26 @@ describe("a queue", () => {
     });
   });
 
+  it("is failing if its jobs sleep twice, and then fail their only attempt", async () => {
+    const bed = await testQueue();
+    await bed.jobs.addMany(numbers(6).map((data) => ({ data, attempts: 1 })));
+    for (const _ of numbers(3)) {
+      expect(await failing(bed.engine)).toEqual([]);
+      await drain(bed, async (job) => {
+        for (const name of ["trial", "grace"]) await job.sleep(name, hourMs);
+        await refuse();
+      });
+      await bed.jobs.runAllNow();
+    }
+    expect(await failing(bed.engine)).toHaveLength(1);
+  });
+
+  it("has no history if a minute is unreadable", async () => {
+    const { client, jobs } = await testQueue();
+    await client.put("_coordination/jobs/q/history/0", "{");
+    await expect(jobs.history()).rejects.toMatchObject({ code: "INVALID_RESPONSE" });
+  });
+
   it.each(["{", "null", '{"outcomes":["x"],"ran":7}'])(
     "starts over after the totals %s",
     async (text) => {

@@ -32,9 +32,12 @@ const conflictsMax = 8;
 
 /**
  * How a run has ended. A run that does not end its attempt is `paused` if it has reached a planned wait,
- * and otherwise `undecided`.
+ * `pausedAgain` if the job had run before that, and otherwise `undecided`.
  */
-export type RunEnd = AttemptOutcome | "paused" | "undecided";
+export type RunEnd = AttemptOutcome | "paused" | "pausedAgain" | "undecided";
+
+/** A pause is part of a success. At full weight, jobs that all sleep and then fail would look well. */
+const pauseWeights = { paused: 0.5, pausedAgain: 0.05 };
 
 /** The figures that one flush stores. Each of them also creates the tally of its minute. */
 class Figures extends Tallies {
@@ -95,9 +98,10 @@ export class HistoryRecorder {
     const tally = this.#pending.get(minute) ?? this.#pending.at(minute);
     const { outcomes, ran, recent } = this.#pending.totals;
     if (ranMs !== undefined) addDuration(ran, ranMs);
-    if (end === "completed" || end === "paused") recent.succeeded(id);
-    else if (end !== "undecided") recent.failed(id);
-    if (end !== "paused" && end !== "undecided") {
+    if (end === "paused" || end === "pausedAgain") recent.succeeded(id, pauseWeights[end]);
+    else if (end !== "undecided") {
+      if (end === "completed") recent.succeeded(id);
+      else recent.failed(id);
       tally[end === "step_retried" ? "retried" : end] += 1;
       outcomes[ATTEMPT_OUTCOMES.indexOf(end)]! += 1;
     }

@@ -15,8 +15,7 @@
  */
 import type { EngineClient, KeyRange, KeySelection } from "@d-engine/client";
 import { countsIn } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { parse } from "../store/job-record.js";
+import { parse, textOf } from "../store/job-record.js";
 
 export const HISTORY = "history/";
 export const TOTALS = `${HISTORY}7`;
@@ -69,23 +68,14 @@ export function minuteOf(ms: number): number {
   return Math.floor(ms / MINUTE_MS);
 }
 
-/** Decodes one of the keys. A value that is not ours counts as empty, so the next flush replaces it. */
-export function rowsIn(value: Uint8Array | undefined): Readonly<Record<string, unknown>> {
-  try {
-    return Object(value && parse(value));
-  } catch (error) {
-    if (isEngineError(error, "INVALID_RESPONSE")) return {};
-    throw error;
-  }
-}
-
 /** Tallies by their minute. */
 export class Tallies extends Map<number, Tally> {
   /** Decodes the keys under `history/`. */
   static from({ entries }: KeyRange): Tallies {
     const tallies = new Tallies();
-    for (const { value } of entries) {
-      const rows = rowsIn(value);
+    for (const { key, value } of entries) {
+      if (textOf(key).endsWith(TOTALS)) continue;
+      const rows = parse<Readonly<Record<string, unknown>>>(value);
       for (const [minute, row] of Object.entries(rows)) {
         if (!/^\d+$/.test(minute)) continue;
         const [completed = 0, failed = 0, started = 0, waitedMs = 0, backlog = 0, sample] =

@@ -1,8 +1,10 @@
 /* A queue's totals since it was created. For their key, see stored-history.ts. */
 import type { EngineClient } from "@d-engine/client";
 import { countsIn, type Durations } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import { parse } from "../store/job-record.js";
 import { decodeTrend, encodeTrend, type FailureTrend, RecentAttempts } from "./failure-trend.js";
-import { rowsIn, TOTALS } from "./stored-history.js";
+import { TOTALS } from "./stored-history.js";
 
 /** In the order in which they are stored. `failed` is the last attempt of a job. */
 export const ATTEMPT_OUTCOMES = ["completed", "failed", "retried", "step_retried"] as const;
@@ -25,6 +27,16 @@ export async function readTotals(client: EngineClient, prefix: string): Promise<
   return decodeTotals(entries[0]?.value);
 }
 
+/** Unreadable totals start over, which Prometheus recognizes as a reset of the counters. */
+function rowsIn(value: Uint8Array | undefined): Readonly<Record<string, unknown>> {
+  try {
+    return Object(value && parse(value));
+  } catch (error) {
+    if (isEngineError(error, "INVALID_RESPONSE")) return {};
+    throw error;
+  }
+}
+
 function decodeTotals(value: Uint8Array | undefined): QueueTotals {
   const { outcomes, ran, waited, trend } = rowsIn(value);
   return {
@@ -35,7 +47,7 @@ function decodeTotals(value: Uint8Array | undefined): QueueTotals {
   };
 }
 
-/** What one worker has yet to add to the totals. */
+/** The figures that one worker has yet to add to the totals. */
 export class AddedTotals {
   readonly outcomes = ATTEMPT_OUTCOMES.map(() => 0);
   readonly ran: Durations = [];

@@ -620,7 +620,8 @@ function runEndOf<Data>(job: RunningJob<Data>): RunEnd {
   if (outcome.kind === "failed" || outcome.kind === "crashed")
     return job.isFinalFailure ? "failed" : "retried";
   const waits = outcome.kind === "parked" ? outcome.pause.waits : [];
-  return waits.length > 0 && waits.every(({ kind }) => kind !== "backoff") ? "paused" : "undecided";
+  if (waits.length === 0 || waits.some(({ kind }) => kind === "backoff")) return "undecided";
+  return job.claim.job.record.startedAt === undefined ? "paused" : "pausedAgain";
 }
 
 function closedReason(): EngineError {

@@ -59,9 +59,9 @@ export interface AttemptHost<Data> {
   notices: Notices;
   onEnded(job: RunningJob<Data>): void;
   /** Called for each failed attempt of a step with `attempts`, except for its last. */
-  onStepFailed?(job: RunningJob<Data>, failure: StepFailure): void;
+  onStepFailed(job: RunningJob<Data>, failure: StepFailure): void;
   /** Called when a step succeeds in another attempt than the first. */
-  onStepRecovered?(job: RunningJob<Data>, attempt: number): void;
+  onStepRecovered(job: RunningJob<Data>, attempt: number): void;
   /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
@@ -214,12 +214,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       case "started":
         return this.#onStepStarted(activity);
       case "returned":
-        if (activity.attempt > 1) this.#host.onStepRecovered?.(this, activity.attempt);
+        if (activity.attempt > 1) this.#host.onStepRecovered(this, activity.attempt);
         return this.#tracker?.ended(activity.name, undefined);
       case "threw":
         return this.#tracker?.ended(activity.name, activity);
       case "retrying":
-        return this.#host.onStepFailed?.(this, activity);
+        return this.#host.onStepFailed(this, activity);
       case "blamed":
         this.#tracker ??= this.#newTracker();
         this.#tracker.blamed = activity;

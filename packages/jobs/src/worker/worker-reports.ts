@@ -54,7 +54,7 @@ export class WorkerReports<Data> {
     }
   }
 
-  /** Only the logger hears of a step that will be retried, because the job's attempt goes on. */
+  /** Only the logger hears of a step that will be retried, because the job's attempt continues. */
   stepFailure({ id, attempt, attemptsMax }: JobAttempt<Data>, failure: StepFailure): void {
     const { step, attempt: stepAttempt, error } = failure;
     const where = `step ${JSON.stringify(step)} of job ${JSON.stringify(id)}`;
