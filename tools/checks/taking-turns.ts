@@ -86,6 +86,27 @@ export const TURNS = [
   ],
   ["packages/jobs/test/faults.test.ts", "packages/jobs/test/feature-faults.test.ts"],
   ["packages/d-engine/src/shared/handover.test.ts", "packages/simulator/src/run-plan.test.ts"],
+  ["packages/d-engine/test/prometheus.test.ts", "packages/d-engine/test/scheduled-backups.test.ts"],
+  ["examples/agent.test.ts", "tools/checks/packages/saga.test.ts"],
+  [
+    "packages/d-engine/test/client-contract.test.ts",
+    "packages/d-engine/test/engine-contract.test.ts",
+  ],
+  [
+    "tools/checks/compatibility/programs/earlier-releases.test.ts",
+    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+  ],
+  [
+    "tools/checks/packages/one-package.test.ts",
+    "tools/checks/compatibility/shared-directory/shared-directory.test.ts",
+  ],
+  [
+    "packages/simulator/src/scenarios/members.test.ts",
+    "packages/d-engine/src/transact-simulation.test.ts",
+  ],
+  ["tools/faults/chaos/disks/disks.test.ts", "tools/faults/chaos/directories/directories.test.ts"],
+  ["packages/kv/src/room/store-memory.test.ts", "tools/faults/crash-test/crash-test.test.ts"],
+  ["tools/faults/chaos/chaos.test.ts", "tools/faults/chaos/jobs/jobs.test.ts"],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */

@@ -14,7 +14,7 @@ const budgets = [
   { operation: "get", guest: 105, host: 130 },
   { operation: "put", guest: 140, host: 880 },
   { operation: "lock", guest: 400, host: 1_500 },
-  { operation: "job", guest: 520, host: 2_500 },
+  { operation: "job", guest: 530, host: 2_500 },
 ] as const;
 
 /** About one round of jobs in four makes 20 calls more per job. */

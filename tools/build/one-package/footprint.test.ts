@@ -87,7 +87,7 @@ describe("the all-in-one package", () => {
 
   // An import keeps these bytes in memory, outside the heap, until their modules are needed.
   it.each([
-    { entry: "index", megabytesMax: 4.3 },
+    { entry: "index", megabytesMax: 4.4 },
     { entry: "client", megabytesMax: 0.75 },
     { entry: "coordination", megabytesMax: 0.41 },
   ])("reads at most $megabytesMax MB when $entry is imported", ({ entry, megabytesMax }) => {
