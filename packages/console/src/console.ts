@@ -5,19 +5,18 @@ import {
   type AdminSite,
   ANONYMOUS,
   Callers,
-  EmbeddedAdmin,
   type Logger,
   type StartedKvNode,
 } from "@d-engine/server";
 import type { Call, CallContext } from "./api/call.js";
 import { callsOf } from "./api/calls.js";
+import { nodeContext } from "./api/node-context.js";
 import type { ConsoleLevel } from "./api-types.js";
 import { loadPageFiles, type PageFiles } from "./assets.js";
 import { Overview } from "./cluster/overview.js";
 import { hostName, isLocal, isLoopback } from "./http/checks.js";
 import { nodeExchange } from "./http/node-exchange.js";
 import { Site } from "./site.js";
-import { nodeStore, timeoutOf } from "./store/node-store.js";
 
 /** Console levels, from least to most access. */
 export const CONSOLE_LEVELS: readonly ConsoleLevel[] = ["off", "status", "readOnly", "full"];
@@ -109,22 +108,7 @@ export class Console implements AdminSite {
         ? "this node requires TLS, but the console port does not support it: connect through a " +
           "tunnel or a proxy on the same machine"
         : undefined;
-    const actor = { caller, token };
-    const { node, security } = started;
-    return {
-      ...{ started, level, closed, ...actor },
-      store: nodeStore(started, actor),
-      async withAdmin(use) {
-        await using admin = new EmbeddedAdmin(
-          node,
-          node.driver,
-          security,
-          timeoutOf(started),
-          actor,
-        );
-        return await use(admin);
-      },
-    };
+    return nodeContext(started, { caller, token }, { level, closed });
   }
 
   #checkLevel({ from }: Call, { level, closed }: CallContext): void {

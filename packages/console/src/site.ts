@@ -1,6 +1,8 @@
 import { realTime } from "@d-engine/core";
 import type { Logger } from "@d-engine/server";
-import type { Call } from "./api/call.js";
+import type { Call, StoreContext } from "./api/call.js";
+import { withoutWrites } from "./api/read-only.js";
+import type { ConsoleLevel } from "./api-types.js";
 import type { PageFiles } from "./assets.js";
 import { jsonReply, POLL_REPLY, type Reply, replyOf, textReply } from "./http/answer.js";
 import { CallBudget } from "./http/call-budget.js";
@@ -26,7 +28,7 @@ export interface Guard<Context> {
 const immutable = { "cache-control": "private, max-age=31536000, immutable" };
 
 /** Serves the page and its API, with the checks and limits that apply to every console. */
-export class Site<Context> {
+export class Site<Context extends StoreContext & { readonly level: ConsoleLevel }> {
   readonly #files: PageFiles;
   readonly #calls: ReadonlyMap<string, Call<Context>>;
   readonly #budget = new CallBudget(() => realTime.nowMs());
@@ -67,7 +69,10 @@ export class Site<Context> {
     checkCall(exchange);
     guard.authenticate?.(exchange);
     this.#budget.takeCall();
-    const context = await guard.admit(call);
+    const admitted = await guard.admit(call);
+    // Neither a wrong label on a call nor a lax guard is enough to let a read-only console write.
+    const mayWrite = admitted.level === "full" && call.from === "full";
+    const context = mayWrite ? admitted : withoutWrites(admitted);
     const fields = await exchange.readFields();
     if (call.kind === "answer") {
       return exchange.send(jsonReply(200, await call.run(fields, context)));

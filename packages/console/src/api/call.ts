@@ -1,23 +1,44 @@
 import type { ClusterAdmin } from "@d-engine/client";
-import type { Actor, StartedKvNode } from "@d-engine/server";
-import type { ConsoleLevel } from "../api-types.js";
+import type { ConsoleLevel, ProcessesAnswer, SessionAnswer } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
 import type { Fields } from "../http/read-json.js";
 import type { Store } from "../store/store.js";
 
-/** The context that every console passes to a call. */
+/** The administration calls that a console makes. */
+export type ConsoleAdmin = Pick<
+  ClusterAdmin,
+  | "status"
+  | "space"
+  | "listKeys"
+  | "describeKey"
+  | "compact"
+  | "transferLeadership"
+  | "removeMember"
+>;
+
+/**
+ * The context that every console passes to a call. These two members must stay a call's only means to
+ * write, because `withoutWrites` replaces no others.
+ */
 export interface StoreContext {
   readonly store: Store;
   /** Runs `use` with the administration of the node or host, with the caller's rights. */
-  withAdmin<Result>(use: (admin: ClusterAdmin) => Promise<Result>): Promise<Result>;
+  withAdmin<Result>(use: (admin: ConsoleAdmin) => Promise<Result>): Promise<Result>;
 }
 
-/** The caller of an API call and the node that serves it. */
-export interface CallContext extends StoreContext, Actor {
-  readonly started: StartedKvNode;
+/** The context of a call to a node's own console. */
+export interface CallContext extends StoreContext {
   readonly level: ConsoleLevel;
   /** The reason why keys are hidden from all users on this connection, if they are hidden. */
   readonly closed: string | undefined;
+  /** Whether authentication is enabled and the request has no token. */
+  readonly lacksLogin: boolean;
+  /** @throws EngineError `UNAUTHENTICATED` if the caller's token is invalid */
+  session(): SessionAnswer;
+  /** Exchanges a password for a token. */
+  logIn(given: { readonly user: string; readonly password: string }): Promise<string>;
+  /** Lists the processes that share the node's directory. */
+  processes(): Promise<ProcessesAnswer>;
 }
 
 /** The handler for one API path. */

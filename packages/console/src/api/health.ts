@@ -34,8 +34,7 @@ export async function readOverview(
 
 /** A node shows what its level and the caller's login allow, with the leader's view of the cluster. */
 export function readNodeOverview(context: CallContext, cluster: Overview): Promise<OverviewAnswer> {
-  const { started, level, closed, token } = context;
-  const lacksLogin = started.node.auth.state.enabled && token === undefined;
+  const { level, closed, lacksLogin } = context;
   const showsKeys = level !== "status" && closed === undefined && !lacksLogin;
   return readOverview(context, { showsKeys, leader: cluster.otherLeader() });
 }

@@ -1,20 +1,15 @@
-import { LOCK_NAME } from "@d-engine/server/internal";
 import type { ProcessesAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
 import { INTERNAL_SPAN } from "../store/internal-keys.js";
-import { readProcesses } from "../store/read-processes.js";
 import { rangeOf } from "../store/store.js";
 import type { CallContext } from "./call.js";
 
 /** Lists the processes that share the node's directory, for callers who may see lock holders. */
 export async function listProcesses(
   _: Fields,
-  { started, store }: CallContext,
+  { processes, store }: CallContext,
 ): Promise<ProcessesAnswer> {
   // This read checks the caller's permission.
   await store.query(rangeOf(INTERNAL_SPAN, 0, true));
-  const { directory } = started;
-  if (directory === undefined) return { host: null, guests: [], more: false };
-  const { path, system } = directory;
-  return await readProcesses({ lockDirectory: `${path}/${LOCK_NAME}`, system });
+  return await processes();
 }

@@ -1,0 +1,58 @@
+import { realTime } from "@d-engine/core";
+import {
+  type Actor,
+  EmbeddedAdmin,
+  logIn,
+  type StartedKvNode,
+  TOKEN_LIFETIME_MS,
+} from "@d-engine/server";
+import { LOCK_NAME } from "@d-engine/server/internal";
+import { nodeStore, timeoutOf } from "../store/node-store.js";
+import { readProcesses } from "../store/read-processes.js";
+import type { CallContext } from "./call.js";
+
+/** Gives a call what it needs from a node, with the rights of `actor`, but not the node itself. */
+export function nodeContext(
+  started: StartedKvNode,
+  actor: Actor,
+  { level, closed }: Pick<CallContext, "level" | "closed">,
+): CallContext {
+  const { node, security, attempts, directory } = started;
+  const { nodeId, clusterId } = node.identity;
+  const timeoutMs = timeoutOf(started);
+  return {
+    level,
+    closed,
+    lacksLogin: node.auth.state.enabled && actor.token === undefined,
+    store: nodeStore(started, actor),
+    async withAdmin(use) {
+      await using admin = new EmbeddedAdmin(node, node.driver, security, timeoutMs, actor);
+      return await use(admin);
+    },
+    session() {
+      const { state } = node.auth;
+      // Report an invalid token here, so that the user does not just see an empty list.
+      const isUser = state.enabled && actor.token !== undefined && closed === undefined;
+      const user = isUser ? actor.caller.identityIn(state).user : null;
+      return {
+        level,
+        nodeId,
+        clusterId,
+        asksForUsers: state.enabled,
+        user,
+        closed: closed ?? null,
+      };
+    },
+    // `AuthService.Authenticate` uses the same code.
+    async logIn(given) {
+      const tokens = { clusterId, nowMs: () => realTime.wallMs() };
+      const authentication = { attempts, tokens, tokenLifetimeMs: TOKEN_LIFETIME_MS };
+      return (await logIn(node, authentication, given, { timeoutMs })).token;
+    },
+    async processes() {
+      if (directory === undefined) return { host: null, guests: [], more: false };
+      const { path, system } = directory;
+      return await readProcesses({ lockDirectory: `${path}/${LOCK_NAME}`, system });
+    },
+  };
+}
