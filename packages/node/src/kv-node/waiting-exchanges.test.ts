@@ -1,12 +1,15 @@
+import type { AuthCommand } from "@d-engine/codec";
 import type { ExchangeCommand } from "@d-engine/codec/internal";
 import { exchangeResultIn } from "@d-engine/codec/internal";
 import { PageFailure } from "@d-engine/core/internal";
 import { describe, expect, it, vi } from "vitest";
+import { change, identityOf } from "../../../kv/test/auth-commands.js";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { kv } from "../driver/testing/kv-commands.js";
 import { follow, resolved } from "../driver/testing/outcome.js";
 import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
 import type { KvNode } from "./kv-node.js";
+import type { WriteRequestOptions } from "./local-node.js";
 
 const step = {
   action: "put",
@@ -17,10 +20,12 @@ const step = {
   isOptional: false,
 } as const;
 
+type WaitOptions = WriteRequestOptions & { count?: number; limit?: number; waitMs?: number };
+
 /** Sends a waiting exchange, and returns a function that shows its result. */
 function wait(
   node: KvNode,
-  { count = 1, limit = 99, waitMs = 60_000, signal = undefined as AbortSignal | undefined } = {},
+  { count = 1, limit = 99, waitMs = 60_000, ...options }: WaitOptions = {},
 ) {
   const exchange: ExchangeCommand = {
     ...{ kind: "exchange", waitMs, prefix: "q/", changes: [], trims: [] },
@@ -31,7 +36,7 @@ function wait(
       limits: [{ key: "out/", rangeEnd: "out0", number: limit }],
     },
   };
-  const state = follow(node.write(kv(exchange), { signal }));
+  const state = follow(node.write(kv(exchange), options));
   return () => {
     const now = state();
     if (now.kind !== "resolved") return now.kind;
@@ -159,6 +164,35 @@ describe("A waiting exchange", () => {
     );
     expect([node.waiting.size, node.store.get(utf8("q/in/a"))]).toEqual([0, utf8("a")]);
   });
+
+  it.each(["applied", "only proposed"])(
+    "leaves the entry to another worker if the revocation of its role is %s",
+    async (progress) => {
+      const { clock, node, store } = await startLeader();
+      const membership = { user: "worker", role: "jobs" };
+      const administer = (command: Uint8Array) =>
+        node.auth.change(store.validated(command) as AuthCommand);
+      for (const command of [
+        change("addUser", { user: "root" }),
+        change("grantRole", { user: "root", role: "root" }),
+        change("addUser", { user: "worker" }),
+        change("addRole", { role: "jobs" }),
+        change("grantPermission", { role: "jobs", key: "q/", end: "q0", right: "readwrite" }),
+        change("grantRole", membership),
+        change("enable"),
+      ])
+        await resolved(clock, administer(command));
+      const revoked = wait(node, { caller: { identityIn: () => identityOf(store, "worker") } });
+      const other = wait(node);
+      await clock.advance(1);
+      expect(revoked()).toBe("pending");
+      const revocation = administer(change("revokeRole", membership));
+      if (progress === "applied") await resolved(clock, revocation);
+      await resolved(clock, node.write(add("a")));
+      await clock.advance(10);
+      expect([revoked(), other()]).toMatchObject(["rejected", { keys: ["in/a"] }]);
+    },
+  );
 
   it("is turned away beyond the limit on waiting exchanges", async () => {
     const { clock, node } = await startLeader();
