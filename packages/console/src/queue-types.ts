@@ -1,8 +1,8 @@
 /** The JSON messages about job queues. They keep the shapes of the public API, without `undefined`. */
-import type { JobReason, QueueStatus, StepInfo } from "@d-engine/jobs";
+import type { JobReason, OutputEvent, QueueStatus, StepInfo } from "@d-engine/jobs";
 import type { InspectedDetails, InspectedJob, InspectedState } from "@d-engine/jobs/internal";
 
-export type { AttemptInfo, JobReason, QueueMinute } from "@d-engine/jobs";
+export type { AttemptInfo, JobError, JobReason, QueueMinute } from "@d-engine/jobs";
 export type { InspectedState };
 
 /** A queue of `d-engine/jobs`, or of the BullMQ backend. Each kind has its own names. */
@@ -77,6 +77,22 @@ export interface JobAnswer {
     | null;
   /** The server's time, to which open steps and attempts are drawn. */
   readonly now: number;
+}
+
+/** An event of a job's output. A value is a string as it was emitted, or else its JSON. */
+export type OutputEntry =
+  | Exclude<OutputEvent, { readonly kind: "value" }>
+  | (Omit<OutputEvent, "kind"> & { readonly kind: "text" | "json"; readonly text: string });
+
+/** Response of `/api/job-output`. */
+export interface OutputAnswer {
+  readonly entries: readonly OutputEntry[];
+  /** Whether events before `entries` were left out. */
+  readonly isCut: boolean;
+  /** The `after` for the next call. `undefined` if there was nothing new. */
+  readonly next: string | undefined;
+  /** Whether more output is stored already. */
+  readonly more: boolean;
 }
 
 /** Response of a call that changes the jobs of a whole state. */

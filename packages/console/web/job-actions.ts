@@ -1,10 +1,11 @@
 import type { ChangeAnswer } from "../src/api-types.js";
-import type { CountAnswer, InspectedState, JobRow, QueueRef } from "../src/queue-types.js";
+import type { CountAnswer, InspectedState, JobRow, QueueRef, StepRow } from "../src/queue-types.js";
 import { call } from "./api.js";
 import { confirmed } from "./confirm.js";
-import { button, type Child, element } from "./element.js";
+import { button, type Child } from "./element.js";
 import { nameLabel } from "./escapes.js";
 import { counted } from "./format.js";
+import { askForMessage, askForSignal, askForSteps } from "./job-forms.js";
 import type { Page } from "./page.js";
 
 /** A change to one job, or to all in a state. */
@@ -34,6 +35,22 @@ const REMOVE: Action = {
   effect: "is deleted with its data and its result. This cannot be undone.",
 };
 
+/** A change to one job that needs input, with the notices for its two outcomes. */
+type FormAction = Readonly<Record<"label" | "path" | "done" | "refused", string>>;
+
+const SEND: FormAction = {
+  ...{ label: "Send signal…", path: "send-signal", done: "The signal was sent." },
+  refused: "The signal was not sent: the job has finished, has it already, or has stopped waiting.",
+};
+const POST: FormAction = {
+  ...{ label: "Post message…", path: "post-message", done: "The message was posted." },
+  refused: "The message was not posted, because the job has finished or is gone.",
+};
+const REWIND: FormAction = {
+  ...{ label: "Retry from step…", path: "retry-from-step", done: "The job was retried." },
+  refused: "The job was not retried, because it has changed or is gone.",
+};
+
 function actionsIn(state: InspectedState): readonly Action[] {
   if (state === "failed") return [RETRY, REMOVE];
   if (state === "completed") return [REMOVE];
@@ -61,17 +78,19 @@ export class JobActions {
     });
   }
 
-  /** `offersSignal` also offers a signal to a job that does not wait for one yet. */
-  ofJob(job: JobRow, offersSignal = false): Child[] {
+  /** The job's own page passes its `steps`, and also gets the buttons that are rarely needed. */
+  ofJob(job: JobRow, steps?: readonly StepRow[]): Child[] {
+    const { id, state, waitingFor } = job;
     const waitsFor = (kind: string) =>
-      job.waitingFor?.find((wait) => wait.kind === kind && !wait.isMessage);
-    const hasTime = job.waitingFor === undefined || waitsFor("sleep") !== undefined;
-    const isOpen = job.state !== "completed" && job.state !== "failed";
+      waitingFor?.find((wait) => wait.kind === kind && !wait.isMessage);
+    const hasTime = waitingFor === undefined || waitsFor("sleep") !== undefined;
+    const offersAll = steps !== undefined && this.#queue.kind === "jobs";
+    const takesAny = offersAll && state !== "completed" && state !== "failed";
     const signal = waitsFor("signal")?.name;
-    const takesSignal =
-      signal !== undefined || (offersSignal && isOpen && this.#queue.kind === "jobs");
     return [
-      takesSignal && this.#button("Send signal…", () => this.#sendSignal(job.id, signal ?? "")),
+      (takesAny || signal !== undefined) && this.#formButton(SEND, id, () => askForSignal(id, signal ?? "")),
+      (takesAny || waitingFor?.some(({ isMessage }) => isMessage)) && this.#formButton(POST, id, () => askForMessage(id)),
+      offersAll && state === "failed" && steps.length > 0 && this.#formButton(REWIND, id, () => askForSteps(id, steps)),
       ...actionsIn(job.state)
         .filter((action) => action !== RUN || hasTime)
         .map((action) =>
@@ -122,44 +141,17 @@ export class JobActions {
     this.#page.say(`${counted(count, "job was", "jobs were")} ${action.done}.`);
   }
 
-  async #sendSignal(id: string, awaited: string): Promise<void> {
-    const name = element("input", { required: true });
-    // An input would drop the line breaks of a name.
-    name.value = awaited;
-    const shown = name.value;
-    const value = element("textarea", { rows: "3", placeholder: '{"by": "ann"}' });
-    const isValid = (): boolean => {
-      value.setCustomValidity(isJson(value.value) ? "" : 'Enter JSON, such as true or "text".');
-      return name.reportValidity() && value.reportValidity();
-    };
-    const fields = [
-      element("label", {}, "Signal", name),
-      element("label", {}, "Value, as JSON", value),
-    ];
-    const text = "The job gets the value from waitFor. Each signal can be sent only once.";
-    const question = { title: "Send a signal", text, subject: nameLabel(id), action: "Send" };
-    if (!(await confirmed({ ...question, form: { fields, isValid } }))) return;
-    const signal = { id, signal: name.value === shown ? awaited : name.value, value: value.value };
-    const { changed } = await call<ChangeAnswer>("send-signal", { ...this.#queue, ...signal });
-    if (changed) this.#page.say("The signal was sent.");
-    else
-      this.#page.say(
-        "The signal was not sent: the job has finished, has it already, or has stopped waiting.",
-        "bad",
-      );
+  /** Makes a button that opens a form, and sends its fields. */
+  #formButton({ label, path, done, refused }: FormAction, id: string, ask: () => Promise<object | undefined>): Child {
+    return this.#button(label, async () => {
+      const fields = await ask();
+      if (fields === undefined) return;
+      const { changed } = await call<ChangeAnswer>(path, { ...this.#queue, id, ...fields });
+      this.#page.say(changed ? done : refused, changed ? "good" : "bad");
+    });
   }
 }
 
 function labelOf(action: Action, object: string): string {
   return action.verb + object + (action === RUN ? " now" : "");
-}
-
-/** An empty text is sent as `null`. */
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text.trim() || "null");
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,9 +1,9 @@
 import type { JobAnswer, QueueRef, StepRow } from "../src/queue-types.js";
 import { type Child, element, note, table } from "./element.js";
-import { nameLabel, oneLine } from "./escapes.js";
-import { count, duration, time } from "./format.js";
+import { nameLabel } from "./escapes.js";
+import { count, counted, duration, time } from "./format.js";
 import { jsonCode } from "./job-table.js";
-import { jobLink, stateBadge } from "./queue-links.js";
+import { errorText, jobLink, stateBadge } from "./queue-links.js";
 import { timeAxis } from "./time-axis.js";
 
 export type Job = NonNullable<JobAnswer["job"]>;
@@ -66,9 +66,12 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
       remark: error && errorText(error),
     };
   });
+  const isRunning = ({ kind, name, state }: StepRow) =>
+    kind === "step" && state === "waiting" && job.runningSteps?.some((one) => one.name === name);
   const groups = [
     ...attempts.map((span) => [span]),
-    ...job.steps.map((step) => stepSpans(queue, step)),
+    ...job.steps.filter((step) => !isRunning(step)).map((step) => stepSpans(queue, step)),
+...runningSpans(job).map((span) => [span]),
   ];
   const timeOf = ([span]: Span[]) => span?.startedAt ?? span?.endedAt ?? 0;
   // The sort is stable, so an attempt stays before the step that starts with it.
@@ -90,19 +93,14 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
 }
 
 function stepSpans(queue: QueueRef, step: StepRow): Span[] {
-  const { kind, name, state, startedAt, endedAt, until, children } = step;
-  const title = [
-    element("span", { class: "note" }, `${step.isMessage ? "message" : kind} `),
-    element("bdi", { class: "name" }, nameLabel(name)),
-  ];
-  const deadline = state === "waiting" && until !== undefined && note(`until ${time(until)}`);
+  const { kind, name, state, startedAt, endedAt, error, children } = step;
   const own: Span = {
-    title,
+    title: stepTitle(step.isMessage ? "message" : kind, name),
     depth: 1,
-    state,
+    state: state === "waiting" && error ? "retrying" : state,
     startedAt,
     endedAt,
-    remark: step.error ? errorText(step.error) : jsonCode(step.result) || deadline,
+    remark: stepOutcome(step),
   };
   if (children === undefined) return [own];
   const { jobs, ...counts } = children;
@@ -131,14 +129,31 @@ function stepSpans(queue: QueueRef, step: StepRow): Span[] {
   ];
 }
 
-function errorText({
-  name,
-  message,
-}: {
-  readonly name: string;
-  readonly message: string;
-}): HTMLElement {
-  return element("span", { class: "error clipped" }, oneLine(`${name}: ${message}`));
+function stepTitle(kind: string, name: string): Child[] {
+  return [element("span", { class: "note" }, `${kind} `), element("bdi", { class: "name" }, nameLabel(name))];
+}
+
+function stepOutcome({ state, until, error, result, attempts }: StepRow): Child {
+  const deadline = state === "waiting" && until !== undefined && time(until);
+  return element(
+    "div",
+    {},
+    error ? errorText({ name: error.name, message: error.message }) : jsonCode(result),
+    attempts !== undefined && note(`after ${counted(attempts, "attempt")}`),
+    deadline && note(`${error ? "next at" : "until"} ${deadline}`),
+  );
+}
+
+/** A step that is on a further attempt shows the error of the one before. */
+function runningSpans({ runningSteps = [], steps }: Job): Span[] {
+  return runningSteps.map(({ name, startedAt, attempt }) => {
+    const error = steps.find((step) => step.kind === "step" && step.name === name)?.error;
+    const which = attempt > 1 && note(`attempt ${count(attempt)}`, error && ", after");
+    return {
+      ...{ title: stepTitle("step", name), depth: 1, state: "running", startedAt, endedAt: undefined },
+      remark: element("div", {}, which, error && errorText(error)),
+    };
+  });
 }
 
 /** The page's security policy forbids inline styles, so the bar is an image with attributes. */

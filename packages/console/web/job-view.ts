@@ -5,6 +5,7 @@ import { nameLabel, oneLine, revealedJson } from "./escapes.js";
 import { count, duration, relative, time } from "./format.js";
 import { indentJson } from "./indent-json.js";
 import { JobActions } from "./job-actions.js";
+import { JobOutput } from "./job-output.js";
 import { type Job, timeline } from "./job-timeline.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
@@ -16,11 +17,14 @@ import {
   queueLink,
   reasonBanner,
   stateBadge,
+  stepName,
 } from "./queue-links.js";
 
 /** Shows all that is known about one job. */
 export function jobView(page: Page, queue: QueueRef, id: string): View {
   const actions = new JobActions(page, queue, () => view.reload());
+  const output = queue.kind === "jobs" ? new JobOutput(page, queue) : undefined;
+  const rest = element("div", { class: "stack" });
   const view = pollingView(page, async (root) => {
     const { job, now } = await call<JobAnswer>("job", { ...queue, id });
     const heading = element(
@@ -37,26 +41,38 @@ export function jobView(page: Page, queue: QueueRef, id: string): View {
       ),
       kindBadge(queue),
       job !== null && stateBadge(job.state),
-      element("div", { class: "actions" }, ...(job === null ? [] : actions.ofJob(job, true))),
+      element("div", { class: "actions" }, ...(job === null ? [] : actions.ofJob(job, job.steps))),
     );
     const gone = () =>
       emptyState(
         "There is no such job",
         note("It was never added, was canceled, or has been removed."),
       );
-    update(root, heading, ...(job === null ? [gone()] : sections(queue, job, now)));
+    update(root, heading, ...(job === null ? [gone()] : summary(queue, job, now)));
+    update(rest, ...(job === null ? [] : sections(queue, job, now)));
+    output?.follow(job);
   });
   view.root.className = "stack";
-  return view;
+  const close = (): void => {
+    view.close();
+    output?.close();
+  };
+  return { root: element("div", { class: "stack" }, view.root, output?.root, rest), close };
+}
+
+function summary(queue: QueueRef, job: Job, now: number): Child[] {
+  const { reason, runningSteps: [step] = [] } = job;
+  const running =
+    step &&
+    element("p", { class: "banner info" }, "Step ", stepName(step.name), ` has been running for ${duration(Math.max(0, now - step.startedAt))}.`);
+  return [reason ? reasonBanner(queue, "Why:", reason) : running, card("Timeline", timeline(queue, job, now))];
 }
 
 function sections(queue: QueueRef, job: Job, now: number): Child[] {
-  const { reason, attemptLog, logs = [] } = job;
+  const { attemptLog, logs = [] } = job;
   const failures = attemptLog.filter(({ error }) => error !== undefined).reverse();
   const dropped = job.isResultDropped && note("The store was too full for the result.");
   return [
-    reason && reasonBanner(queue, "Why:", reason),
-    card("Timeline", timeline(queue, job, now)),
     element(
       "div",
       { class: "pair", "data-key": "details" },
@@ -126,7 +142,7 @@ function progressBar({ json }: JsonText): Child {
 }
 
 function failure({ attempt, startedAt, endedAt, error }: AttemptInfo, at: number): HTMLElement {
-  const { name, message, stack } = error!;
+  const { name, message, stack, step } = error!;
   const took =
     startedAt !== undefined &&
     endedAt !== undefined &&
@@ -138,6 +154,7 @@ function failure({ attempt, startedAt, endedAt, error }: AttemptInfo, at: number
       "summary",
       {},
       element("b", {}, `Attempt ${attempt} `),
+step !== undefined && element("span", {}, "in step ", stepName(step), " "),
       element("span", { class: "error" }, oneLine(`${name}: ${message}`)),
       " ",
       endedAt !== undefined && element("span", { class: "note" }, time(endedAt), took),

@@ -1,6 +1,6 @@
-import type { InspectedState, JobReason, QueueRef } from "../src/queue-types.js";
-import { type Child, element } from "./element.js";
-import { nameLabel } from "./escapes.js";
+import type { InspectedState, JobError, JobReason, QueueRef } from "../src/queue-types.js";
+import { type Child, element, note } from "./element.js";
+import { nameLabel, oneLine } from "./escapes.js";
 import { hrefOf } from "./route.js";
 
 /** The part of a queue's page that its URL selects. */
@@ -31,13 +31,27 @@ function nameLink(href: string, name: string): HTMLElement {
   return element("a", { href, class: "name" }, element("bdi", {}, nameLabel(name)));
 }
 
+export function stepName(name: string): HTMLElement {
+  return element("bdi", { class: "name step" }, nameLabel(name));
+}
+
+/** Shows the start of an error, and its step if it names one. */
+export function errorText({ name, message, step }: JobError): HTMLElement {
+  return element(
+    "div",
+    {},
+    element("span", { class: "error clipped" }, oneLine(`${name}: ${message}`)),
+    step !== undefined && note("in step ", stepName(step)),
+  );
+}
+
 /** Marks a queue of BullMQ. */
 export function kindBadge({ kind }: QueueRef): Child {
   return kind === "bullmq" && element("span", { class: "role" }, "BullMQ");
 }
 
 export function stateBadge(state: string): HTMLElement {
-  return element("span", { class: `state is-${state}` }, state);
+  return element("span", { class: `state is-${state.replace(" ", "-")}` }, state);
 }
 
 /** Shows a reason, with a link to the job that comes first. */

@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import { queue } from "@d-engine/jobs";
+import { type Queue, queue } from "@d-engine/jobs";
 import type { QueueInspector } from "@d-engine/jobs/internal";
 import type { ChangeAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
@@ -9,7 +9,8 @@ import { inspectorOf } from "../queues/queue-catalog.js";
 import { StoreClient } from "../store/store-client.js";
 import { answer, type Call, type StoreContext } from "./call.js";
 import { flagOf, textOf } from "./fields.js";
-import { queueOf, stateOf } from "./queue-fields.js";
+import { readJobOutput } from "./job-output.js";
+import { ownQueueName, queueOf, stateOf } from "./queue-fields.js";
 import { listAllQueues, readHistory, readJobPage, readQueuePage } from "./queue-pages.js";
 import { summarizeQueues } from "./queue-summary.js";
 
@@ -20,6 +21,7 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
   ["/api/queue", answer("readOnly", readQueuePage)],
   ["/api/queue-history", answer("readOnly", readHistory)],
   ["/api/job", answer("readOnly", readJobPage)],
+  ["/api/job-output", answer("readOnly", readJobOutput)],
   ["/api/retry-job", changeJob("retry")],
   ["/api/run-job", changeJob("runNow")],
   ["/api/cancel-job", changeJob("cancel")],
@@ -31,7 +33,9 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
     changeJobs((jobs, fields) => jobs.removeAll(stateOf(fields, queueOf(fields)))),
   ],
   ["/api/pause-queue", change(setPaused)],
-  ["/api/send-signal", answer("full", sendSignal)],
+  ["/api/send-signal", changeOwnJob("signals", sendSignal)],
+  ["/api/post-message", changeOwnJob("messages", postMessage)],
+  ["/api/retry-from-step", changeOwnJob("steps", retryFromStep)],
 ];
 
 function change(
@@ -60,24 +64,34 @@ async function setPaused(jobs: QueueInspector, fields: Fields): Promise<ChangeAn
   return { changed: true };
 }
 
-/** `value` is JSON text, because the body of a call may have only a few values. */
-async function sendSignal(fields: Fields, { store }: StoreContext): Promise<ChangeAnswer> {
-  const { kind, name } = queueOf(fields);
-  if (kind === "bullmq") throw invalid("the jobs of BullMQ have no signals");
-  const [id, signal, text] = [
-    textOf(fields, "id"),
-    textOf(fields, "signal"),
-    textOf(fields, "value"),
-  ];
-  await using client = new StoreClient(store);
-  return { changed: await queue(client, name).send(id, signal, signalValue(text)) };
+function changeOwnJob(feature: string, run: (jobs: Queue, id: string, fields: Fields) => Promise<boolean>) {
+  return answer<StoreContext>("full", async (fields, { store }): Promise<ChangeAnswer> => {
+    await using client = new StoreClient(store);
+    const jobs = queue(client, ownQueueName(fields, feature));
+    return { changed: await run(jobs, textOf(fields, "id"), fields) };
+  });
 }
 
-/** Parses the value of a signal that a person has typed. An empty text stands for `null`. */
-export function signalValue(text: string): unknown {
+/** `value` is JSON text, because the body of a call may have only a few values. */
+function sendSignal(jobs: Queue, id: string, fields: Fields): Promise<boolean> {
+  return jobs.send(id, textOf(fields, "signal"), signalValue(textOf(fields, "value")));
+}
+
+function postMessage(jobs: Queue, id: string, fields: Fields): Promise<boolean> {
+  return jobs.post(id, signalValue(textOf(fields, "value"), "message"));
+}
+
+/** `retry` checks the items of a list. */
+function retryFromStep(jobs: Queue, id: string, fields: Fields): Promise<boolean> {
+  const fromStep = Array.isArray(fields.fromStep) ? fields.fromStep : textOf(fields, "fromStep");
+  return jobs.retry(id, { fromStep });
+}
+
+/** Parses the value of a signal or message that a person has typed. An empty text stands for `null`. */
+export function signalValue(text: string, of = "signal"): unknown {
   try {
     return text.trim() === "" ? null : JSON.parse(text);
   } catch {
-    throw invalid('the value of a signal must be JSON, such as true, "text" or {"by":"ann"}');
+    throw invalid(`the value of a ${of} must be JSON, such as true, "text" or {"by":"ann"}`);
   }
 }

@@ -12,6 +12,13 @@ export function queueOf(fields: Fields): QueueRef {
   return { kind, name: textOf(fields, "name") };
 }
 
+/** Reads the name of a queue for a `feature` that BullMQ lacks. */
+export function ownQueueName(fields: Fields, feature: string): string {
+  const { kind, name } = queueOf(fields);
+  if (kind === "bullmq") throw invalid(`the jobs of BullMQ have no ${feature}`);
+  return name;
+}
+
 export function stateOf(fields: Fields, { kind }: QueueRef): InspectedState {
   const states: readonly InspectedState[] = QUEUE_STATES[kind];
   const state = states.find((one) => one === fields.state);

@@ -99,6 +99,7 @@ export async function readHistory(fields: Fields, { store }: StoreContext): Prom
 
 function listedRow(job: InspectedJob): JobRow {
   const error = job.error && {
+    ...(job.error.step !== undefined && { step: job.error.step }),
     name: job.error.name,
     message: cut(job.error.message, valueChars.row),
   };

@@ -1,0 +1,46 @@
+import { isEngineError } from "@d-engine/core";
+import { type OutputEvent, queue } from "@d-engine/jobs";
+import type { Fields } from "../http/read-json.js";
+import type { OutputAnswer, OutputEntry } from "../queue-types.js";
+import { charsOf, outputTail } from "../queues/output-tail.js";
+import { StoreClient } from "../store/store-client.js";
+import type { StoreContext } from "./call.js";
+import { optionalTextOf, textOf } from "./fields.js";
+import { ownQueueName } from "./queue-fields.js";
+
+/** One call reads this much, so that a long output does not hold up the application. */
+const readMax = { entries: 50_000, chars: 2_000_000 };
+
+/**
+ * Reads a job's output on from the cursor `after`, and returns the end of what it has read. The page
+ * polls, because not every console can keep a response open.
+ */
+export async function readJobOutput(fields: Fields, { store }: StoreContext): Promise<OutputAnswer> {
+  await using client = new StoreClient(store);
+  const jobs = queue(client, ownQueueName(fields, "output"));
+  const options = { after: optionalTextOf(fields, "after"), follow: false };
+  const read: OutputEntry[] = [];
+  let [chars, more] = [0, false];
+  try {
+    for await (const event of jobs.output(textOf(fields, "id"), options)) {
+      more = read.length >= readMax.entries || chars >= readMax.chars;
+      if (more) break;
+      const entry = entryOf(event);
+      read.push(entry);
+      chars += charsOf(entry);
+    }
+  } catch (error) {
+    // The rest of the page says that the job is gone.
+    if (!isEngineError(error, "KEY_NOT_FOUND")) throw error;
+  }
+  const entries = outputTail(read);
+  return { entries, isCut: entries.length < read.length, next: read.at(-1)?.cursor, more };
+}
+
+function entryOf(event: OutputEvent): OutputEntry {
+  if (event.kind !== "value") return event;
+  const { value, ...place } = event;
+  return typeof value === "string"
+    ? { ...place, kind: "text", text: value }
+    : { ...place, kind: "json", text: JSON.stringify(value) };
+}
