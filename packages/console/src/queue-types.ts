@@ -1,5 +1,13 @@
 /** The JSON messages about job queues. They keep the shapes of the public API, without `undefined`. */
-import type { JobReason, OutputEvent, QueueStatus, StepInfo } from "@d-engine/jobs";
+import type {
+  FailureGroup,
+  FailureReport,
+  JobReason,
+  OutputEvent,
+  QueueStatus,
+  SearchPage,
+  StepInfo,
+} from "@d-engine/jobs";
 import type { InspectedDetails, InspectedJob, InspectedState } from "@d-engine/jobs/internal";
 
 export type { AttemptInfo, JobError, JobReason, QueueMinute } from "@d-engine/jobs";
@@ -47,8 +55,13 @@ export interface JobRow extends Omit<InspectedJob, "data" | "result" | "progress
   readonly progress: JsonText | undefined;
 }
 
-export interface JobRows {
+/** The jobs in a state, or one of the two kinds of delayed job. */
+export interface JobKind {
   readonly state: InspectedState;
+  readonly only?: "backoff" | "planned" | undefined;
+}
+
+export interface JobRows extends JobKind {
   readonly jobs: readonly JobRow[];
   /** The `after` that selects the next page. */
   readonly next: string | undefined;
@@ -63,6 +76,19 @@ export interface QueueAnswer {
   /** The job whose id was asked for with `find`. */
   readonly found: JobRow | undefined;
 }
+
+export interface FailureRow extends Omit<FailureGroup, "example"> {
+  /** The start of the latest error's message. */
+  readonly example: string;
+}
+
+/** Response of `/api/queue-failures`. */
+export interface FailuresAnswer extends Omit<FailureReport, "groups"> {
+  readonly groups: readonly FailureRow[];
+}
+
+/** Response of `/api/search-jobs`. */
+export type SearchAnswer = SearchPage<JobRow>;
 
 export interface StepRow extends Omit<StepInfo, "result"> {
   readonly result: JsonText | undefined;

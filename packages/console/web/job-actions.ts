@@ -1,11 +1,21 @@
 import type { ChangeAnswer } from "../src/api-types.js";
-import type { CountAnswer, InspectedState, JobRow, QueueRef, StepRow } from "../src/queue-types.js";
+import type {
+  AnyQueueStatus,
+  CountAnswer,
+  FailureRow,
+  InspectedState,
+  JobKind,
+  JobRow,
+  QueueRef,
+  StepRow,
+} from "../src/queue-types.js";
 import { call } from "./api.js";
-import { confirmed } from "./confirm.js";
+import { confirmed, type Question } from "./confirm.js";
 import { button, type Child } from "./element.js";
 import { nameLabel } from "./escapes.js";
 import { counted } from "./format.js";
 import { askForMessage, askForSignal, askForSteps } from "./job-forms.js";
+import { kindCountText, kindsIn } from "./job-kinds.js";
 import type { Page } from "./page.js";
 
 /** A change to one job, or to all in a state. */
@@ -88,9 +98,14 @@ export class JobActions {
     const takesAny = offersAll && state !== "completed" && state !== "failed";
     const signal = waitsFor("signal")?.name;
     return [
-      (takesAny || signal !== undefined) && this.#formButton(SEND, id, () => askForSignal(id, signal ?? "")),
-      (takesAny || waitingFor?.some(({ isMessage }) => isMessage)) && this.#formButton(POST, id, () => askForMessage(id)),
-      offersAll && state === "failed" && steps.length > 0 && this.#formButton(REWIND, id, () => askForSteps(id, steps)),
+      (takesAny || signal !== undefined) &&
+        this.#formButton(SEND, id, () => askForSignal(id, signal ?? "")),
+      (takesAny || waitingFor?.some(({ isMessage }) => isMessage)) &&
+        this.#formButton(POST, id, () => askForMessage(id)),
+      offersAll &&
+        state === "failed" &&
+        steps.length > 0 &&
+        this.#formButton(REWIND, id, () => askForSteps(id, steps)),
       ...actionsIn(job.state)
         .filter((action) => action !== RUN || hasTime)
         .map((action) =>
@@ -99,10 +114,56 @@ export class JobActions {
     ];
   }
 
-  ofState(state: InspectedState, total: number): Child[] {
-    return (total === 0 ? [] : actionsIn(state)).map((action) =>
-      this.#button(`${labelOf(action, " all")}…`, () => this.#changeAll(action, state, total)),
-    );
+  /** `isChosen` says that the user has opened this list. Only then are planned sleeps put at risk. */
+  ofKind(status: AnyQueueStatus, kind: JobKind, isChosen: boolean): Child[] {
+    const { state, only } = kind;
+    const total = status.counts[state] ?? 0;
+    const [backingOff, sleeping] = kindsIn("delayed").map((one) => kindCountText(status, one));
+    const both = `This applies to all delayed jobs: ${sleeping} sleeping and ${backingOff} backing off.`;
+    if (kindCountText(status, kind) === "0") return [];
+    if (only === undefined)
+      return actionsIn(state).map((action) =>
+        this.#bulkButton([action.paths.all], { state }, action.done, {
+          title: `${action.verb} all ${state} jobs?`,
+          text: `The queue has ${counted(total, `${state} job`)} now. Each ${action.effect}`,
+          action: `${action.verb} all`,
+        }),
+      );
+    const run =
+      only === "backoff"
+        ? this.#bulkButton(["end-backoffs"], {}, RUN.done, {
+            title: "Retry the jobs that are backing off?",
+            text: `Each job that waits after a failed attempt (${backingOff} now) uses its next attempt at once, so fix the cause first. Sleeping jobs are left alone.`,
+            action: "Retry all now",
+          })
+        : isChosen &&
+          this.#bulkButton([RUN.paths.all], {}, RUN.done, {
+            title: "End all planned sleeps early?",
+            text: `A job that was meant to wait for 30 days continues now, which cannot be undone. ${both} Waits for signals, messages and children continue.`,
+            action: "End all sleeps early",
+          });
+    // Above the jobs that back off, this button would seem to spare the sleeping ones.
+    const cancel =
+      isChosen &&
+      (only === "planned" || sleeping === "0") &&
+      this.#bulkButton([CANCEL.paths.all], { state }, CANCEL.done, {
+        title: "Cancel all delayed jobs?",
+        text: `${both} Each ${CANCEL.effect}`,
+        action: "Cancel all delayed",
+      });
+    return [run, cancel];
+  }
+
+  ofFailure({ key, step }: FailureRow, cause: string): Child {
+    // In the other order, a retried job that fails at once would have its new backoff ended too.
+    return this.#bulkButton(["run-failure", "retry-failure"], { failure: key }, RETRY.done, {
+      title: "Retry all jobs with this cause?",
+      text:
+        "Failed jobs get new attempts, and jobs that are backing off use their next attempt at once. " +
+        "A job that must be retried from a chosen step stays failed.",
+      subject: step === undefined ? cause : `${cause}\nin step ${nameLabel(step)}`,
+      action: "Retry these",
+    });
   }
 
   #button(text: string, run: () => Promise<void>): Child {
@@ -127,22 +188,33 @@ export class JobActions {
       this.#page.say(`The job was not ${action.done}, because it has changed or is gone.`, "bad");
   }
 
-  async #changeAll(action: Action, state: InspectedState, total: number): Promise<void> {
-    const isSure = await confirmed({
-      title: `${labelOf(action, ` all ${state} jobs`)}?`,
-      text: `The queue has ${counted(total, `${state} job`)} now. Each ${action.effect}`,
-      subject: nameLabel(this.#queue.name),
-      action: labelOf(action, " all"),
-      dismiss: "Back",
+  #bulkButton(paths: readonly string[], fields: object, done: string, question: Question): Child {
+    return this.#button(`${question.action}…`, async () => {
+      if (
+        !(await confirmed({ subject: nameLabel(this.#queue.name), dismiss: "Back", ...question }))
+      )
+        return;
+      this.#page.say("Working on it. The counts show the progress.");
+      let total = 0;
+      const outcome = () => `${counted(total, "job was", "jobs were")} ${done}`;
+      try {
+        for (const path of paths)
+          total += (await call<CountAnswer>(path, { ...this.#queue, ...fields })).count;
+      } catch (error) {
+        if (total > 0 && error instanceof Error)
+          error.message = `${outcome()}, but then ${error.message}`;
+        throw error;
+      }
+      this.#page.say(`${outcome()}.`);
     });
-    if (!isSure) return;
-    this.#page.say("Working on it. The counts show the progress.");
-    const { count } = await call<CountAnswer>(action.paths.all, { ...this.#queue, state });
-    this.#page.say(`${counted(count, "job was", "jobs were")} ${action.done}.`);
   }
 
   /** Makes a button that opens a form, and sends its fields. */
-  #formButton({ label, path, done, refused }: FormAction, id: string, ask: () => Promise<object | undefined>): Child {
+  #formButton(
+    { label, path, done, refused }: FormAction,
+    id: string,
+    ask: () => Promise<object | undefined>,
+  ): Child {
     return this.#button(label, async () => {
       const fields = await ask();
       if (fields === undefined) return;

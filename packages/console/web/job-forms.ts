@@ -34,17 +34,28 @@ export async function askForMessage(id: string) {
 }
 
 export async function askForSteps(id: string, steps: readonly StepRow[]) {
-  const choices = [...new Map(steps.map(({ name, state }) => [name, state]))].map(([name, state]) => {
-    const box = element("input", { type: "checkbox" });
-    return { name, box, label: element("label", { class: "check" }, box, stepName(name), stateBadge(state)) };
-  });
+  const choices = [...new Map(steps.map(({ name, state }) => [name, state]))].map(
+    ([name, state]) => {
+      const box = element("input", { type: "checkbox" });
+      return {
+        name,
+        box,
+        label: element("label", { class: "check" }, box, stepName(name), stateBadge(state)),
+      };
+    },
+  );
   const chosen = () => choices.filter(({ box }) => box.checked).map(({ name }) => name);
   const isValid = (): boolean => {
     const { box } = choices[0]!;
     box.setCustomValidity(chosen().length > 0 ? "" : "Choose a step.");
     return box.reportValidity();
   };
-  const list = element("fieldset", {}, element("legend", {}, "Start from"), ...choices.map(({ label }) => label));
+  const list = element(
+    "fieldset",
+    {},
+    element("legend", {}, "Start from"),
+    ...choices.map(({ label }) => label),
+  );
   const isSure = await confirmed({
     ...{ title: "Retry from a step", subject: nameLabel(id), action: "Retry job", dismiss: "Back" },
     text:

@@ -31,7 +31,12 @@ export class JobOutput {
     this.#polling = pollingView(page, () => this.#read(), everyMs);
     Object.assign(this.#polling.root, { className: "output", tabIndex: 0 });
     this.#splits.onchange = () => this.#draw();
-    const choice = element("label", { class: "check actions note" }, this.#splits, "One value per line");
+    const choice = element(
+      "label",
+      { class: "check actions note" },
+      this.#splits,
+      "One value per line",
+    );
     this.root = element(
       "section",
       { class: "card", "aria-label": "Output", hidden: true },
@@ -101,7 +106,8 @@ function passageBlock(passage: Passage, splitsAll: boolean): HTMLElement {
     return element("p", { class: "break" }, ...subject, ` started over at ${time(at)}.`);
   }
   if (first.kind === "dropped") {
-    const why = first.reason === "limit" ? "the output has reached its limit" : "the store refused them";
+    const why =
+      first.reason === "limit" ? "the output has reached its limit" : "the store refused them";
     return element("p", { class: "break" }, `Values are missing here, because ${why}.`);
   }
   return element(

@@ -7,11 +7,20 @@ import type {
   QueueRef,
 } from "../src/queue-types.js";
 import { type Child, element, note, table } from "./element.js";
-import { nameLabel, oneLine, revealedJson } from "./escapes.js";
-import { count, relative, time } from "./format.js";
+import { nameLabel, revealedJson } from "./escapes.js";
+import { count, duration, relative, time } from "./format.js";
 import type { JobActions } from "./job-actions.js";
+import { kindCountText, kindName } from "./job-kinds.js";
 import { processLabel } from "./process-label.js";
-import { groupLink, jobLink, queueHref, reasonText, type Selection } from "./queue-links.js";
+import {
+  errorText,
+  groupLink,
+  jobLink,
+  queueHref,
+  reasonText,
+  type Selection,
+  stepName,
+} from "./queue-links.js";
 
 /** The time and the remark that matter most for the jobs in a state. */
 const COLUMNS: Readonly<
@@ -28,26 +37,37 @@ const COLUMNS: Readonly<
   failed: ["Failed", "finishedAt", "Error"],
 };
 
+const MEANINGS = {
+  backoff: "An attempt has failed, and they wait for the next.",
+  planned: "They wait as planned, for a time or an event.",
+};
+
 /** Shows a page of the jobs in one state, with the actions for that state and links to more. */
 export function jobList(
   status: AnyQueueStatus,
-  { state, jobs, next }: JobRows,
+  { state, only, jobs, next }: JobRows,
   selection: Selection,
   actions: JobActions,
 ): HTMLElement {
-  const { find, after } = selection;
-  const total = status.counts[state] ?? 0;
-  const isOnly = selection.state === state;
+  const { find, failure, after } = selection;
+  const kind = { state, only };
+  const name = kindName(kind);
+  const isOnly = selection.state === state && selection.only === only;
   const link = (text: string, from?: string) =>
-    element("a", { href: queueHref(status, { state, find, after: from }) }, text);
+    element("a", { href: queueHref(status, { ...kind, find, failure, after: from }) }, text);
   const onward = jobs.length === 0 ? "Search further" : "Next page";
+  const more = only === "backoff" ? "More jobs that are backing off" : `More ${name} jobs`;
   const links = isOnly
     ? [after !== undefined && link("First page"), next !== undefined && link(onward, next)]
-    : [next !== undefined && (jobs.length === 0 ? link(onward, next) : link(`More ${state} jobs`))];
+    : [next !== undefined && (jobs.length === 0 || failure ? link(onward, next) : link(more))];
   const none = next === undefined ? "None." : "None among the jobs that were searched so far.";
   const scope =
     find === undefined
-      ? element("span", { class: "note" }, count(total))
+      ? element(
+          "span",
+          { class: "note" },
+          failure ? "with this cause" : kindCountText(status, kind),
+        )
       : element(
           "span",
           { class: "note" },
@@ -56,20 +76,21 @@ export function jobList(
         );
   return element(
     "section",
-    { class: "jobs", "aria-label": `${state} jobs`, "data-key": state },
+    { class: "jobs", "aria-label": `${name} jobs`, "data-key": name },
     element(
       "header",
       { class: "heading" },
-      element("h2", {}, `${state} `, scope),
+      element("h2", {}, `${name} `, scope),
+      only && note(MEANINGS[only]),
       element(
         "div",
         { class: "actions" },
-        ...(find === undefined ? actions.ofState(state, total) : []),
+        ...(find || failure ? [] : actions.ofKind(status, kind, selection.state === state)),
       ),
     ),
     jobs.length === 0 ? note(none) : jobTable(status, state, jobs, actions),
     links.some(Boolean) &&
-      element("nav", { class: "pager", "aria-label": `Pages of ${state} jobs` }, ...links),
+      element("nav", { class: "pager", "aria-label": `Pages of ${name} jobs` }, ...links),
   );
 }
 
@@ -115,13 +136,19 @@ function remarkOf(queue: QueueRef, job: JobRow): Child[] {
   if (state === "active" && reason === undefined)
     return [
       processLabel(worker?.process ?? null),
+      ...(job.runningSteps ?? []).map(({ name, startedAt }) =>
+        element(
+          "p",
+          {},
+          "in step ",
+          stepName(name),
+          ` for ${duration(Math.max(0, Date.now() - startedAt))}`,
+        ),
+      ),
       progress && note("progress ", jsonCode(progress)),
     ];
   if (state === "completed") return [jsonCode(result)];
-  if (state === "failed" && error)
-    return [
-      element("span", { class: "error clipped" }, oneLine(`${error.name}: ${error.message}`)),
-    ];
+  if (state === "failed" && error) return [errorText(error)];
   return [reason && reasonText(queue, reason)];
 }
 

@@ -71,7 +71,7 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
   const groups = [
     ...attempts.map((span) => [span]),
     ...job.steps.filter((step) => !isRunning(step)).map((step) => stepSpans(queue, step)),
-...runningSpans(job).map((span) => [span]),
+    ...runningSpans(job).map((span) => [span]),
   ];
   const timeOf = ([span]: Span[]) => span?.startedAt ?? span?.endedAt ?? 0;
   // The sort is stable, so an attempt stays before the step that starts with it.
@@ -130,7 +130,10 @@ function stepSpans(queue: QueueRef, step: StepRow): Span[] {
 }
 
 function stepTitle(kind: string, name: string): Child[] {
-  return [element("span", { class: "note" }, `${kind} `), element("bdi", { class: "name" }, nameLabel(name))];
+  return [
+    element("span", { class: "note" }, `${kind} `),
+    element("bdi", { class: "name" }, nameLabel(name)),
+  ];
 }
 
 function stepOutcome({ state, until, error, result, attempts }: StepRow): Child {
@@ -150,7 +153,13 @@ function runningSpans({ runningSteps = [], steps }: Job): Span[] {
     const error = steps.find((step) => step.kind === "step" && step.name === name)?.error;
     const which = attempt > 1 && note(`attempt ${count(attempt)}`, error && ", after");
     return {
-      ...{ title: stepTitle("step", name), depth: 1, state: "running", startedAt, endedAt: undefined },
+      ...{
+        title: stepTitle("step", name),
+        depth: 1,
+        state: "running",
+        startedAt,
+        endedAt: undefined,
+      },
       remark: element("div", {}, which, error && errorText(error)),
     };
   });

@@ -5,6 +5,7 @@ import { nameLabel, oneLine, revealedJson } from "./escapes.js";
 import { count, duration, relative, time } from "./format.js";
 import { indentJson } from "./indent-json.js";
 import { JobActions } from "./job-actions.js";
+import { stateName } from "./job-kinds.js";
 import { JobOutput } from "./job-output.js";
 import { type Job, timeline } from "./job-timeline.js";
 import type { Page, View } from "./page.js";
@@ -40,7 +41,7 @@ export function jobView(page: Page, queue: QueueRef, id: string): View {
         element("bdi", { class: "name" }, nameLabel(id)),
       ),
       kindBadge(queue),
-      job !== null && stateBadge(job.state),
+      job !== null && stateBadge(stateName(job)),
       element("div", { class: "actions" }, ...(job === null ? [] : actions.ofJob(job, job.steps))),
     );
     const gone = () =>
@@ -64,8 +65,17 @@ function summary(queue: QueueRef, job: Job, now: number): Child[] {
   const { reason, runningSteps: [step] = [] } = job;
   const running =
     step &&
-    element("p", { class: "banner info" }, "Step ", stepName(step.name), ` has been running for ${duration(Math.max(0, now - step.startedAt))}.`);
-  return [reason ? reasonBanner(queue, "Why:", reason) : running, card("Timeline", timeline(queue, job, now))];
+    element(
+      "p",
+      { class: "banner info" },
+      "Step ",
+      stepName(step.name),
+      ` has been running for ${duration(Math.max(0, now - step.startedAt))}.`,
+    );
+  return [
+    reason ? reasonBanner(queue, "Why:", reason) : running,
+    card("Timeline", timeline(queue, job, now)),
+  ];
 }
 
 function sections(queue: QueueRef, job: Job, now: number): Child[] {
@@ -154,7 +164,7 @@ function failure({ attempt, startedAt, endedAt, error }: AttemptInfo, at: number
       "summary",
       {},
       element("b", {}, `Attempt ${attempt} `),
-step !== undefined && element("span", {}, "in step ", stepName(step), " "),
+      step !== undefined && element("span", {}, "in step ", stepName(step), " "),
       element("span", { class: "error" }, oneLine(`${name}: ${message}`)),
       " ",
       endedAt !== undefined && element("span", { class: "note" }, time(endedAt), took),

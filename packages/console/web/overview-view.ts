@@ -1,9 +1,12 @@
 import type { ProcessesAnswer } from "../src/api-types.js";
 import type { Health, OverviewAnswer, Problem } from "../src/health/health-types.js";
+import type { FailuresAnswer, QueueAnswer } from "../src/queue-types.js";
 import { call } from "./api.js";
 import { type Child, element, note, tile, update } from "./element.js";
 import { nameLabel } from "./escapes.js";
 import { bytes, count, counted, duration, relative } from "./format.js";
+import { mayHaveFailures } from "./job-kinds.js";
+import { causeList, longJobLines, queueDetails, runsLong } from "./overview-details.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 import { queueHref } from "./queue-links.js";
@@ -17,13 +20,25 @@ const locksShown = 10;
 export function overviewView(page: Page): View {
   const { directory, level, closed, asksForUsers, user } = page.session;
   const needsLogin = asksForUsers && user === null && level !== "status" && closed === null;
+  const causes = queueDetails<FailuresAnswer>(page, "queue-failures", {}, () => view.reload());
+  const active = queueDetails<QueueAnswer>(page, "queue", { state: "active" }, () => view.reload());
   const draw = async (root: HTMLElement): Promise<void> => {
     const [health, processes] = await Promise.all([
       call<OverviewAnswer>("health"),
       directory === undefined ? undefined : call<ProcessesAnswer>("processes"),
     ]);
-    const { contended, unchecked, queues } = health;
-    const problems = withSilentHost(health, processes);
+    const { contended, unchecked, queues, now } = health;
+    const problems = onePerQueue(withSilentHost(health, processes));
+    const failing = problems.map(({ area, name }) =>
+      queues.find((queue) => queue.kind === area && queue.name === name && mayHaveFailures(queue)),
+    );
+    const slow = queues.filter((queue) => runsLong(queue, now));
+    causes.want(failing.flatMap((queue) => queue ?? []));
+    active.want(slow.filter(({ counts }) => counts.active > 1));
+    const items = problems.slice(0, problemsShown).map((problem, at) => {
+      const queue = failing[at];
+      return problemItem(problem, page, queue ? causeList(queue, causes.of(queue)) : []);
+    });
     const hidden = needsLogin
       ? note(
           element("a", { href: "#queues" }, "Log in"),
@@ -34,13 +49,10 @@ export function overviewView(page: Page): View {
     update(
       root,
       verdict(problems, unchecked.length === 0 && !hidden),
-      problems.length > 0 &&
-        element(
-          "ul",
-          { class: "problems" },
-          ...problems.slice(0, problemsShown).map((one) => problemItem(one, page)),
-        ),
+      problems.length > 0 && element("ul", { class: "problems" }, ...items),
       problems.length > problemsShown && note("d-engine status lists the rest."),
+      slow.length > 0 &&
+        longJobSection(slow.flatMap((queue) => longJobLines(queue, now, active.of(queue)))),
       hidden,
       ...unchecked.map((text) => note(text)),
       element(
@@ -61,7 +73,33 @@ export function overviewView(page: Page): View {
   };
   const view = pollingView(page, draw, everyMs);
   view.root.className = "stack";
-  return view;
+  const close = (): void => {
+    for (const part of [view, causes, active]) part.close();
+  };
+  return { root: view.root, close };
+}
+
+/** Joins the problems of each queue. Errors come first, so the severity is that of the worst. */
+function onePerQueue(problems: readonly Problem[]): Problem[] {
+  const joined = new Map<string | Problem, Problem>();
+  for (const problem of problems) {
+    const { area, name, message } = problem;
+    const key = area === "jobs" || area === "bullmq" ? `${area}/${name}` : problem;
+    const first = joined.get(key);
+    joined.set(key, first ? { ...first, message: `${first.message} ${message}` } : problem);
+  }
+  return [...joined.values()];
+}
+
+function longJobSection(lines: readonly Child[]): HTMLElement {
+  const title = "Running for over a minute";
+  return element(
+    "section",
+    { class: "banner info", "aria-label": title, "data-key": "long" },
+    element("strong", {}, title),
+    element("span", { class: "note" }, " – this may be long work, or it may hang"),
+    ...lines,
+  );
 }
 
 /** The directory's files show why a host does not respond, which a failed call does not. */
@@ -101,6 +139,7 @@ function verdict(problems: readonly Problem[], isComplete: boolean): HTMLElement
 function problemItem(
   { severity, area, name = "", message }: Problem,
   { session }: Page,
+  details: readonly Child[],
 ): HTMLElement {
   const nodeTab =
     session.directory === undefined ? (session.mounted ? "#overview" : "#cluster") : "#processes";
@@ -119,6 +158,7 @@ function problemItem(
     { class: `banner ${severity === "error" ? "bad" : "warn"}` },
     element("strong", {}, href === undefined ? title : element("a", { href }, ...subject)),
     element("p", {}, message),
+    ...details,
   );
 }
 

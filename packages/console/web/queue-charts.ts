@@ -17,11 +17,12 @@ const highest = {
 
 const QUEUE_CHARTS: readonly ChartSpec<QueueMinute>[] = [
   {
-    title: "Finished jobs per minute",
+    title: "Outcomes per minute",
     ...{ unit: roughly, least: 4, steps: wholeSteps, barsClass: "outcomes" },
     lines: [
       ["completed", ({ completed }) => completed],
-      ["failed", ({ failed }) => failed],
+      ["failed attempts", ({ failedAttempts }) => failedAttempts ?? null],
+      ["failed jobs", ({ failed }) => failed],
     ],
     overall: { label: "in the last hour", of: (values) => values.reduce((sum, one) => sum + one) },
   },

@@ -1,4 +1,4 @@
-import type { InspectedState, JobError, JobReason, QueueRef } from "../src/queue-types.js";
+import type { InspectedState, JobError, JobKind, JobReason, QueueRef } from "../src/queue-types.js";
 import { type Child, element, note } from "./element.js";
 import { nameLabel, oneLine } from "./escapes.js";
 import { hrefOf } from "./route.js";
@@ -7,7 +7,10 @@ import { hrefOf } from "./route.js";
 export interface Selection {
   readonly state?: InspectedState | undefined;
   readonly after?: string | undefined;
-  /** A job id or a group. */
+  readonly only?: JobKind["only"];
+  /** The key of a cause of failure. */
+  readonly failure?: string | undefined;
+  /** A job id, a group, or a text to search for. */
   readonly find?: string | undefined;
 }
 
@@ -67,7 +70,7 @@ export function reasonText(queue: QueueRef, { kind, message, behind }: JobReason
 
 /** Shows a reason across the page. */
 export function reasonBanner(queue: QueueRef, title: string, reason: JobReason): HTMLElement {
-  const isBad = reason.kind === "no-worker" || reason.kind === "failed";
+  const isBad = ["no-worker", "failed", "backoff"].includes(reason.kind);
   const tone = isBad ? "bad" : reason.kind === "ready" ? "" : "warn";
   return element(
     "p",

@@ -1,13 +1,23 @@
-import type { AnyQueueStatus } from "../src/queue-types.js";
+import type { AnyQueueStatus, JobKind } from "../src/queue-types.js";
 import { element, table } from "./element.js";
 import { count, duration } from "./format.js";
+import { kindCount, kindCountText, kindName, kindsIn } from "./job-kinds.js";
 import { kindBadge, queueHref, queueLink, reasonText } from "./queue-links.js";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 
 /** Lists queues with their counts, and why their jobs wait. Those without a worker come first. */
 export function queueTable(queues: readonly AnyQueueStatus[]): HTMLElement {
-  const titles = ["Queue", "Waiting", "Delayed", "Active", "Completed", "Failed", "Workers"];
+  const titles = [
+    "Queue",
+    "Waiting",
+    "Backing off",
+    "Sleeping",
+    "Active",
+    "Completed",
+    "Failed",
+    "Workers",
+  ];
   const sorted = [...queues].sort((a, b) => Number(lacksWorker(b)) - Number(lacksWorker(a)));
   return table([...titles, "Oldest waiting", "Why jobs wait"], sorted.map(queueRow), "rows queues");
 }
@@ -20,14 +30,12 @@ function queueRow(queue: AnyQueueStatus): HTMLElement {
   const { kind, name, isPaused, counts, workerCount, oldestWaitingAt, reason } = queue;
   const cell = (label: string, ...content: (Node | string)[]) =>
     element("td", { class: "number", "data-label": label }, ...content);
-  const countCell = (state: (typeof states)[number]) => {
-    const href = queueHref(queue, { state });
-    const link = element(
-      "a",
-      { href, class: `is-${state}`, title: `${state} jobs` },
-      count(counts[state]),
-    );
-    return cell(state, counts[state] === 0 ? "0" : link);
+  const countCell = (jobs: JobKind) => {
+    const [label, text] = [kindName(jobs), kindCountText(queue, jobs)];
+    const isBad =
+      (jobs.state === "failed" || jobs.only === "backoff") && kindCount(queue, jobs) > 0;
+    const attributes = { href: queueHref(queue, jobs), class: isBad && "is-failed", title: label };
+    return cell(label, text === "0" ? text : element("a", attributes, text));
   };
   const parents = counts["waiting-children"] ?? 0;
   return element(
@@ -41,7 +49,7 @@ function queueRow(queue: AnyQueueStatus): HTMLElement {
       isPaused && element("span", { class: "state warn" }, "paused"),
       lacksWorker(queue) && element("span", { class: "state is-alarm" }, "no worker"),
     ),
-    ...states.map(countCell),
+    ...states.flatMap(kindsIn).map(countCell),
     cell("workers", count(workerCount)),
     cell(
       "oldest waiting",

@@ -1,9 +1,18 @@
-import type { AnyQueueStatus, InspectedState, QueueAnswer, QueueRef } from "../src/queue-types.js";
+import type {
+  AnyQueueStatus,
+  InspectedState,
+  JobKind,
+  QueueAnswer,
+  QueueRef,
+} from "../src/queue-types.js";
 import { call } from "./api.js";
 import { type Child, element, emptyState, facts, note, update } from "./element.js";
 import { nameLabel } from "./escapes.js";
+import { failureGroups } from "./failure-groups.js";
 import { count, counted, duration, relative } from "./format.js";
 import { JobActions } from "./job-actions.js";
+import { kindCountText, kindName, kindsIn } from "./job-kinds.js";
+import { jobSearch } from "./job-search.js";
 import { jobList, jobTable } from "./job-table.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
@@ -20,18 +29,24 @@ export function queueView(page: Page, queue: QueueRef): View {
     element("div", { class: "stack" }),
     element("nav", { class: "states", "aria-label": "States" }),
   ];
-  const search = searchForm(queue);
+  const search = searchForm(page, queue);
   const charts = queueCharts(page, queue);
   const bar = element("div", { class: "bar", hidden: true }, tabs, search.form);
-  const actions = new JobActions(page, queue, () => lists.reload());
+  const actions = new JobActions(page, queue, () => {
+    lists.reload();
+    failures.reload();
+  });
+  const failures = failureGroups(page, queue, actions);
   const lists = pollingView(page, async (root) => {
     const asked = page.route;
     const selection = selectionOf(page);
-    const answer = await call<QueueAnswer>("queue", { ...queue, ...selection });
+    const answer = await call<QueueAnswer>("queue", { ...queue, ...selection, split: true });
     if (page.route !== asked) return;
     const { status } = answer;
     bar.hidden = status === null;
-    charts.root.classList.toggle("gone", status === null);
+    // The jobs of a cause belong right below it.
+    charts.root.classList.toggle("gone", status === null || selection.failure !== undefined);
+    failures.follow(status, selection.failure);
     update(head, heading(queue, status, actions), ...(status ? summary(status) : []));
     if (status === null)
       return update(
@@ -47,7 +62,16 @@ export function queueView(page: Page, queue: QueueRef): View {
   lists.root.className = "stack";
   search.show(selectionOf(page));
   return {
-    root: element("div", { class: "stack" }, head, charts.root, bar, lists.root),
+    root: element(
+      "div",
+      { class: "stack" },
+      head,
+      failures.root,
+      charts.root,
+      bar,
+      lists.root,
+      search.results,
+    ),
     navigate: () => {
       const [nextTab, name, id] = page.route.path;
       if (nextTab !== tab || name !== queue.name || id) return false;
@@ -57,20 +81,28 @@ export function queueView(page: Page, queue: QueueRef): View {
     },
     close: () => {
       lists.close();
+      failures.close();
       charts.close?.();
     },
   };
 }
 
 function selectionOf({ route: { params } }: Page): Selection {
-  const [state, after, find] = ["state", "after", "find"].map(
+  const [state, only, failure, after, find] = ["state", "only", "failure", "after", "find"].map(
     (name) => params.get(name) || undefined,
   );
-  return { state: state as InspectedState | undefined, after, find };
+  return {
+    state: state as InspectedState | undefined,
+    only: only as JobKind["only"],
+    failure,
+    after,
+    find,
+  };
 }
 
-function searchForm(queue: QueueRef) {
-  const label = queue.kind === "jobs" ? "Job id or group" : "Job id";
+function searchForm(page: Page, queue: QueueRef) {
+  const label = queue.kind === "jobs" ? "Id, group or text in the data" : "Id or text in the data";
+  const results = element("div");
   const input = element("input", { type: "search", "aria-label": label, placeholder: label });
   const form = element(
     "form",
@@ -80,12 +112,15 @@ function searchForm(queue: QueueRef) {
   );
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    location.hash = queueHref(queue, { find: input.value });
+    const [before, selection] = [location.hash, { find: input.value }];
+    location.hash = queueHref(queue, selection);
+    if (location.hash === before) show(selection);
   });
-  const show = ({ find }: Selection): void => {
+  const show = ({ find, state }: Selection): void => {
     input.value = find ?? "";
+    results.replaceChildren(...(find?.trim() && !state ? [jobSearch(page, queue, find)] : []));
   };
-  return { form, show };
+  return { form, results, show };
 }
 
 function heading(queue: QueueRef, status: AnyQueueStatus | null, actions: JobActions): HTMLElement {
@@ -160,20 +195,24 @@ function workerList({ workers, workerCount }: AnyQueueStatus): Child {
   return element("div", {}, ...lines, more);
 }
 
-function stateTabs(status: AnyQueueStatus, { state, find }: Selection): HTMLElement[] {
-  const tab = (one: InspectedState | undefined, ...content: Child[]) =>
-    element(
+function stateTabs(
+  status: AnyQueueStatus,
+  { state, only, find, failure }: Selection,
+): HTMLElement[] {
+  const tab = (one: Selection, ...content: Child[]) => {
+    const isCurrent = one.state === state && one.only === (only ?? one.only) && !find && !failure;
+    return element(
       "a",
-      {
-        href: queueHref(status, { state: one }),
-        "aria-current": one === state && !find ? "page" : undefined,
-      },
+      { href: queueHref(status, one), "aria-current": isCurrent && "page" },
       ...content,
     );
-  const states = Object.entries(status.counts) as [InspectedState, number][];
+  };
+  const kinds = (Object.keys(status.counts) as InspectedState[]).flatMap(kindsIn);
   return [
-    tab(undefined, "all"),
-    ...states.map(([one, jobs]) => tab(one, `${one} `, element("b", {}, count(jobs)))),
+    tab({}, "all"),
+    ...kinds.map((one) =>
+      tab(one, `${kindName(one)} `, element("b", {}, kindCountText(status, one))),
+    ),
   ];
 }
 
@@ -183,15 +222,13 @@ function jobSections(
   selection: Selection,
   actions: JobActions,
 ): Child[] {
-  const { state, find } = selection;
+  const { state, find, failure } = selection;
   const shown = lists.filter(
     ({ jobs, next }) => state !== undefined || jobs.length > 0 || next !== undefined,
   );
   const sections = shown.map((list) => jobList(status, list, selection, actions));
-  if (find === undefined) return sections.length > 0 ? sections : [note("The queue has no jobs.")];
-  const what = status.kind === "jobs" ? "the id or group" : "the id";
-  if (found === undefined && sections.length === 0)
-    return [note(`No job has ${what} `, element("bdi", {}, nameLabel(find)), ".")];
+  const none = failure ? "No job has this cause of failure now." : "The queue has no jobs.";
+  if (find === undefined) return sections.length > 0 ? sections : [note(none)];
   const byId =
     found &&
     element(

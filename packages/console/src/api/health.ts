@@ -1,5 +1,5 @@
 import type { NodeReport } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError, realTime } from "@d-engine/core";
 import type { Overview } from "../cluster/overview.js";
 import type { OverviewAnswer } from "../health/health-types.js";
 import { readHealth } from "../health/read-health.js";
@@ -29,7 +29,7 @@ export async function readOverview(
       },
     ),
   ]);
-  return { ...health, directoryBytes };
+  return { ...health, directoryBytes, now: realTime.wallMs() };
 }
 
 /** A node shows what its level and the caller's login allow, with the leader's view of the cluster. */

@@ -15,7 +15,10 @@ const readMax = { entries: 50_000, chars: 2_000_000 };
  * Reads a job's output on from the cursor `after`, and returns the end of what it has read. The page
  * polls, because not every console can keep a response open.
  */
-export async function readJobOutput(fields: Fields, { store }: StoreContext): Promise<OutputAnswer> {
+export async function readJobOutput(
+  fields: Fields,
+  { store }: StoreContext,
+): Promise<OutputAnswer> {
   await using client = new StoreClient(store);
   const jobs = queue(client, ownQueueName(fields, "output"));
   const options = { after: optionalTextOf(fields, "after"), follow: false };

@@ -12,6 +12,7 @@ import { flagOf, textOf } from "./fields.js";
 import { readJobOutput } from "./job-output.js";
 import { ownQueueName, queueOf, stateOf } from "./queue-fields.js";
 import { listAllQueues, readHistory, readJobPage, readQueuePage } from "./queue-pages.js";
+import { readFailureGroups, searchJobs } from "./queue-scans.js";
 import { summarizeQueues } from "./queue-summary.js";
 
 /** The calls that show and change job queues. */
@@ -20,6 +21,8 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
   ["/api/queue-list", answer("readOnly", listAllQueues)],
   ["/api/queue", answer("readOnly", readQueuePage)],
   ["/api/queue-history", answer("readOnly", readHistory)],
+  ["/api/queue-failures", answer("readOnly", readFailureGroups)],
+  ["/api/search-jobs", answer("readOnly", searchJobs)],
   ["/api/job", answer("readOnly", readJobPage)],
   ["/api/job-output", answer("readOnly", readJobOutput)],
   ["/api/retry-job", changeJob("retry")],
@@ -28,6 +31,16 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
   ["/api/remove-job", changeJob("remove")],
   ["/api/retry-jobs", changeJobs((jobs) => jobs.retryAll())],
   ["/api/run-jobs", changeJobs((jobs) => jobs.runAllNow())],
+  // These have their own paths: during a deploy, an older process would ignore a field and move all jobs.
+  ["/api/end-backoffs", changeJobs((jobs) => jobs.runAllNow({ only: "backoff" }))],
+  [
+    "/api/retry-failure",
+    changeJobs((jobs, fields) => jobs.retryAll({ failure: textOf(fields, "failure") })),
+  ],
+  [
+    "/api/run-failure",
+    changeJobs((jobs, fields) => jobs.runAllNow({ failure: textOf(fields, "failure") })),
+  ],
   [
     "/api/remove-jobs",
     changeJobs((jobs, fields) => jobs.removeAll(stateOf(fields, queueOf(fields)))),
@@ -64,7 +77,10 @@ async function setPaused(jobs: QueueInspector, fields: Fields): Promise<ChangeAn
   return { changed: true };
 }
 
-function changeOwnJob(feature: string, run: (jobs: Queue, id: string, fields: Fields) => Promise<boolean>) {
+function changeOwnJob(
+  feature: string,
+  run: (jobs: Queue, id: string, fields: Fields) => Promise<boolean>,
+) {
   return answer<StoreContext>("full", async (fields, { store }): Promise<ChangeAnswer> => {
     await using client = new StoreClient(store);
     const jobs = queue(client, ownQueueName(fields, feature));

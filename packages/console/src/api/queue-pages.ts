@@ -1,17 +1,18 @@
 import { realTime } from "@d-engine/core";
-import type { QueueMinute } from "@d-engine/jobs";
-import {
-  type InspectedJob,
-  type InspectedState,
-  type QueueInspector,
-  startedAttempts,
-} from "@d-engine/jobs/internal";
+import type { ListOptions, QueueMinute } from "@d-engine/jobs";
+import { type InspectedJob, type QueueInspector, startedAttempts } from "@d-engine/jobs/internal";
 import type { Fields } from "../http/read-json.js";
-import type { JobAnswer, JobRow, JsonText, QueueAnswer, QueueList } from "../queue-types.js";
+import type {
+  JobAnswer,
+  JobKind,
+  JobRow,
+  JsonText,
+  QueueAnswer,
+  QueueList,
+} from "../queue-types.js";
 import {
   inspectorOf,
   misspellingHint,
-  QUEUE_STATES,
   QUEUES_LISTED,
   readQueueList,
   readQueueStatus,
@@ -19,7 +20,7 @@ import {
 import { StoreClient } from "../store/store-client.js";
 import type { StoreContext } from "./call.js";
 import { optionalTextOf, textOf } from "./fields.js";
-import { queueOf, stateOf } from "./queue-fields.js";
+import { kindsOf, queueOf } from "./queue-fields.js";
 
 /** The jobs on a page of one state, and in each list of a page that shows all states. */
 const pageJobs = { one: 25, all: 5 };
@@ -40,18 +41,23 @@ export async function listAllQueues(_: Fields, { store }: StoreContext): Promise
 export async function readQueuePage(fields: Fields, { store }: StoreContext): Promise<QueueAnswer> {
   const ref = queueOf(fields);
   const [after, find] = [optionalTextOf(fields, "after"), optionalTextOf(fields, "find")];
-  const chosen = fields.state === undefined ? undefined : stateOf(fields, ref);
+  const [kinds, failure] = [kindsOf(fields, ref), optionalTextOf(fields, "failure")];
   await using client = new StoreClient(store);
   const status = await readQueueStatus(client, ref);
   if (status === undefined) return { status: null, lists: [], found: undefined };
   const jobs = inspectorOf(client, ref);
   const isName = find !== undefined && Buffer.byteLength(find) <= nameBytesMax;
   const hasLists = find === undefined || (isName && ref.kind === "jobs");
-  const states = chosen === undefined ? QUEUE_STATES[ref.kind] : [chosen];
-  const page = { limit: chosen === undefined ? pageJobs.all : pageJobs.one, after, group: find };
+  const limit = kinds.length === 1 || failure ? pageJobs.one : pageJobs.all;
+  const page = {
+    limit,
+    ...(after && { after }),
+    ...(find && { group: find }),
+    ...(failure && { failure }),
+  };
   const [found, ...lists] = await Promise.all([
     isName ? jobs.inspect(find) : undefined,
-    ...(hasLists ? states : []).map((state) => listState(jobs, state, page)),
+    ...(hasLists ? kinds : []).map((kind) => listKind(jobs, kind, page)),
   ]);
   const shown = [status, ...lists.flatMap((list) => list.jobs), ...(found ? [found] : [])];
   const hinted = await misspellingHint(client, ref, shown);
@@ -62,13 +68,12 @@ export async function readQueuePage(fields: Fields, { store }: StoreContext): Pr
   };
 }
 
-async function listState(
-  jobs: QueueInspector,
-  state: InspectedState,
-  { limit, after, group }: { limit: number; after: string | undefined; group: string | undefined },
-) {
-  const options = { limit, explain: true, ...(after && { after }), ...(group && { group }) };
-  return { state, ...(await jobs.list(state, options)) };
+async function listKind(jobs: QueueInspector, { state, only }: JobKind, page: ListOptions) {
+  return {
+    state,
+    only,
+    ...(await jobs.list(state, { ...page, explain: true, ...(only && { only }) })),
+  };
 }
 
 export async function readJobPage(fields: Fields, { store }: StoreContext): Promise<JobAnswer> {
@@ -97,7 +102,7 @@ export async function readHistory(fields: Fields, { store }: StoreContext): Prom
   return await inspectorOf(client, queueOf(fields)).history();
 }
 
-function listedRow(job: InspectedJob): JobRow {
+export function listedRow(job: InspectedJob): JobRow {
   const error = job.error && {
     ...(job.error.step !== undefined && { step: job.error.step }),
     name: job.error.name,

@@ -30,4 +30,6 @@ export interface Health {
 /** Response of `/api/health`. */
 export interface OverviewAnswer extends Health {
   readonly directoryBytes: number | undefined;
+  /** The server's time, since a browser's clock may be off. */
+  readonly now: number;
 }
