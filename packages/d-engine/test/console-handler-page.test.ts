@@ -1,11 +1,13 @@
 import { once } from "node:events";
 import { createServer, request as forward, type Server } from "node:http";
 import { schedule, tryLock } from "@d-engine/coordination";
+import { queue } from "@d-engine/jobs";
 import { getRequestListener } from "@hono/node-server";
 import type { RequestHandler } from "express";
 import { Hono } from "hono";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
+import { gate } from "../../jobs/test/engine-bed.js";
 import { consoleFetchHandler, consoleHandler } from "../src/console.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { type Browser, hasChromium, openBrowser } from "./chromium.js";
@@ -229,6 +231,34 @@ describe.skipIf(!hasChromium)("the console inside an application, in a browser",
     await engine.client().put("restarted", "");
     server.listen(Number(new URL(url).port), "127.0.0.1");
     await row("restarted").waitFor();
+  });
+
+  it("shows a job's output as it grows, through a read-only fetch handler", async () => {
+    const { page } = browser;
+    const [jobs, seen] = [queue(engine.client(), "chat"), gate()];
+    await using _ = jobs.work(
+      (job) =>
+        job.step(markup, async () => {
+          for (const token of ["Hel", "lo "]) job.emit(token);
+          await seen.opened;
+          if (job.attempt === 1) throw new Error("overloaded");
+          job.emit(markup);
+        }),
+      { onError: () => undefined },
+    );
+    await jobs.add(null, { id: "a", backoff: { fixedMs: 0 } });
+    const handler = consoleFetchHandler(engine, { basePath: "/", readOnly: true });
+    const address = await serve(
+      createServer(getRequestListener(handler, { overrideGlobalObjects: false })),
+    );
+    await page.goto(`http://${address}/#queues/chat/a`);
+    const output = page.getByRole("region", { name: "Output" });
+    await output.getByText("Hello").waitFor().finally(seen.open);
+    await output.getByText(`Hello ${shown}`).waitFor();
+    await output.getByText(`Step ${shown} started over`).waitFor();
+    expect(await output.locator("pre").allTextContents()).toEqual(["Hello ", `Hello ${shown}`]);
+    expect(await output.locator(".outdated pre").allTextContents()).toEqual(["Hello "]);
+    expect(await page.locator("main button").count()).toBe(0);
   });
 
   it("lets the server close while the page is open, and the page says so", async () => {

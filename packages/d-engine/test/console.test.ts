@@ -187,16 +187,24 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   "queue-list": ["root", {}],
   queue: ["root", job],
   "queue-history": ["root", job],
+  "queue-failures": ["root", job],
+  "search-jobs": ["root", { ...job, text: "a" }],
   job: ["root", job],
+  "job-output": ["root", job],
   "retry-job": ["root", job],
   "run-job": ["root", job],
   "cancel-job": ["root", job],
   "remove-job": ["root", job],
   "retry-jobs": ["root", job],
   "run-jobs": ["root", job],
+  "end-backoffs": ["root", job],
+  "retry-failure": ["root", { ...job, failure: "f-0123456789ab" }],
+  "run-failure": ["root", { ...job, failure: "f-0123456789ab" }],
   "remove-jobs": ["root", { ...job, state: "completed" }],
   "pause-queue": ["root", job],
   "send-signal": ["root", { ...job, signal: "go", value: "" }],
+  "post-message": ["root", { ...job, value: "" }],
+  "retry-from-step": ["root", { ...job, fromStep: "a" }],
   "run-schedule": ["root", { name: "none" }],
   put: ["keys", { key, value: key, modRevision: 0 }],
   delete: ["keys", { key, modRevision: 1 }],
@@ -286,12 +294,15 @@ describe("the console with authentication", () => {
       state: "waiting",
       paused: true,
       signal: "go",
+      text: "a",
       value: "",
     };
     const call = (path: string) =>
       consoleCall(leader.adminAddress, path, fields, tokens.get("bob"));
     expect((await call("job")).body).toMatchObject({ job: { reason: { kind: "no-worker" } } });
-    for (const path of ["cancel-job", "remove-jobs", "pause-queue", "send-signal"])
+    for (const path of ["job-output", "queue-failures", "search-jobs"])
+      expect((await call(path)).status, path).toBe(200);
+    for (const path of ["cancel-job", "remove-jobs", "pause-queue", "send-signal", "post-message"])
       expect((await call(path)).body, path).toMatchObject({
         code: "PERMISSION_DENIED",
         outcome: "rejected",

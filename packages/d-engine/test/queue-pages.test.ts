@@ -1,7 +1,7 @@
 import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import { type JobHandler, PermanentFailure, type Queue, queue } from "@d-engine/jobs";
 import { Queue as BullQueue, setDefaultBackendFactory, Worker } from "bullmq";
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { EmbeddedEngine } from "../src/index.js";
 import { type Browser, hasChromium, openBrowser } from "./chromium.js";
@@ -180,12 +180,84 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await page.getByRole("searchbox").focus();
     await page.keyboard.type("job29\n");
     await row("member").waitFor();
-    expect(await page.locator("tbody .title > a").allTextContents()).toEqual(["job29", "member"]);
+    expect(await page.locator(".job-rows .title > a").allTextContents()).toEqual([
+      "job29",
+      "member",
+    ]);
     await link("member").focus();
     await page.keyboard.press("Enter");
     await sees("It is delayed until");
     await page.keyboard.press("Tab");
     expect(await page.evaluate("document.activeElement.closest('main') !== null")).toBe(true);
+  });
+
+  it("searches the data of jobs, says how far it got, and goes on", async () => {
+    await named("texts").addMany(
+      Array.from({ length: 60 }, (_, at) => ({ data: at % 2 ? "Ann Lee" : "Bob" })),
+    );
+    await open("queues/texts?find=ann+lee");
+    await sees(/^25 matches so far, in \d+ of 60 jobs\.$/);
+    await button("Search further").click();
+    await sees("30 matches in the whole queue of 60 jobs.");
+    expect(await page.locator(".matches tbody tr").count()).toBe(30);
+  });
+
+  it("leads from the overview to a cause, and retries neither other causes nor sleeping jobs", async () => {
+    const jobs = named("billing");
+    const worker = work(jobs, (job) =>
+      job.id === "trial"
+        ? job.sleep("trial", hourMs)
+        : job.step(markup("charge"), () => Promise.reject(new Error(job.data))),
+    );
+    const failing = ["declined", "unreachable"].flatMap((data) =>
+      [1, 2].map((attempts) => ({
+        id: data + attempts,
+        data,
+        attempts,
+        backoff: { fixedMs: hourMs },
+      })),
+    );
+    await jobs.addMany([...failing, ...withIds("trial")]);
+    await expect.poll(() => jobs.counts()).toMatchObject({ delayed: 3, failed: 2 });
+    await worker.close();
+    const waiting = async () => (await jobs.list("waiting")).jobs.map(({ id }) => id).sort();
+    const listed = (within = page.locator("main")) =>
+      within.locator(".job-rows .title > a").allTextContents();
+    await open("overview");
+    await sees(`Error: declined in step ${shown("charge")}`);
+    await link("Error: declined").click();
+    await link("backing off 2").waitFor();
+    expect(await listed()).toEqual(["declined2", "declined1"]);
+    await act(button("Retry these…"), "Retry these", "2 jobs were retried.");
+    expect(await waiting()).toEqual(["declined1", "declined2"]);
+    await link("all").click();
+    await row("trial").waitFor();
+    expect(await listed(page.getByRole("region", { name: "sleeping jobs" }))).toEqual(["trial"]);
+    expect(await button("End all sleeps early…").count()).toBe(0);
+    await act(button("Retry all now…"), "Retry all now", "1 job was moved to waiting.");
+    expect(await waiting()).toEqual(["declined1", "declined2", "unreachable2"]);
+  });
+
+  it("names the step that has failed, retries from an earlier one, and posts a message", async () => {
+    const jobs = named("rewound");
+    const ran: string[] = [];
+    work(jobs, async (job) => {
+      for (const name of ["load", "quote"]) await job.step(name, () => ran.push(name));
+      await job.step("pay", () => ran.length > 2 || Promise.reject(new Error("stale")));
+      return await job.receive("reply");
+    });
+    await jobs.add(null, { id: "a", attempts: 2, backoff: { fixedMs: 0 } });
+    await reaches(jobs, "a", "failed");
+    await open("queues/rewound/a");
+    await page
+      .locator(".depth-1", { hasText: /payfailed.*Error: staleafter 2 attempts/ })
+      .waitFor();
+    await button("Retry from step…").click();
+    await act(page.getByRole("checkbox", { name: "quote" }), "Retry job", "The job was retried.");
+    await button("Post message…").click();
+    await page.getByLabel("Value, as JSON").fill('"thanks"');
+    await button("Post").click();
+    expect([await jobs.result("a"), ran]).toEqual(["thanks", ["load", "quote", "quote"]]);
   });
 
   it("retries, cancels and removes one job, but only after asking", async () => {
@@ -209,7 +281,13 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await jobs.add(null, { delayMs: hourMs });
     await open("queues/bulk");
     await act(button("Retry all…"), "Retry all", "2 jobs were retried.");
-    await act(button("Run all now…"), "Run all now", "1 job was moved to waiting.");
+    await link("sleeping 1").click();
+    await act(
+      button("End all sleeps early…"),
+      "End all sleeps early",
+      "1 job was moved to waiting.",
+    );
+    await link("all").click();
     await button("Pause").click();
     await button("Resume").waitFor();
     expect(await jobs.status()).toMatchObject({ isPaused: true, counts: { waiting: 3 } });
@@ -286,6 +364,8 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await open("queues");
     await link("orders").click();
     await row("1").getByText(shown("name")).waitFor();
+    await page.locator(".failures a").click();
+    await sees("with this cause");
     await link("1").click();
     for (const field of ["name", "data", "error", "log"]) await sees(shown(field));
     await picture("bullmq");
@@ -302,7 +382,9 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await page.setViewportSize({ width: 390, height: 844 });
     await page.emulateMedia({ colorScheme: "dark" });
     await open("queues/single");
-    await page.locator(".legend", { hasText: "completed 0failed 2in the last hour" }).waitFor();
+    await page
+      .locator(".legend", { hasText: "completed 0failed attempts 2failed jobs 2in the last hour" })
+      .waitFor();
     expect(await page.locator("figure canvas").count()).toBe(3);
     const job = `queues/${encodeURIComponent(markup("queue"))}/${encodeURIComponent(markup("id"))}`;
     for (const [name, hash, text] of [
@@ -314,5 +396,36 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
       await sees(text);
       await picture(`phone-${name}`);
     }
+  });
+
+  it("names the jobs that have run for over a minute, with their steps, but not as a problem", async () => {
+    await using own = await EmbeddedEngine.startInMemory({
+      adminListen: "127.0.0.1:0",
+      console: "readOnly",
+      closeTimeoutMs: 2,
+    });
+    const jobs = queue(own.client(), "reports");
+    const hang = vi.fn(forever);
+    work(jobs, (job) => job.step(`render-${job.id}`, hang), 2);
+    await jobs.addMany(withIds("a", "b"));
+    await vi.waitUntil(() => hang.mock.calls.length === 2, 15_000);
+    await own.skipTime(6_000);
+    await expect.poll(async () => (await jobs.inspect("b"))?.runningSteps).toHaveLength(1);
+    // The console's clock does not skip.
+    await page.route("**/api/health", async (route) => {
+      const health = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...health, now: health.now + 300_000 } });
+    });
+    await page.goto(`http://${own.adminAddress}/`);
+    for (const id of ["a", "b"])
+      await sees(
+        new RegExp(
+          `Job ${id} of queue reports started . min ago, and has been in step render-${id}`,
+        ),
+      );
+    await sees("Nothing is wrong.");
+    await link("b").click();
+    await page.unrouteAll({ behavior: "wait" });
+    await page.locator(".depth-1", { hasText: "step render-brunning" }).waitFor();
   });
 });
