@@ -5,8 +5,8 @@ import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { queue } from "@d-engine/jobs";
 import {
+  type FullInspector,
   type InspectedState,
-  type QueueInspector,
   queueNames,
   WORKERS,
 } from "@d-engine/jobs/internal";
@@ -23,7 +23,7 @@ export const QUEUES_LISTED = 100;
 const comparedMax = 100;
 const queuesAtOnce = 8;
 
-export function inspectorOf(client: EngineClient, { kind, name }: QueueRef): QueueInspector {
+export function inspectorOf(client: EngineClient, { kind, name }: QueueRef): FullInspector {
   return kind === "jobs" ? queue(client, name) : inspectQueue(client, name);
 }
 
