@@ -153,7 +153,7 @@ function optionsOf<Sample>(
   };
   // Later bars are narrower, so that they do not hide those behind them.
   const bars = (at: number) => ({
-    paths: uPlot.paths.bars!({ size: [0.9 - 0.25 * at] }),
+    paths: uPlot.paths.bars!({ size: [at === 0 ? 0.8 : 0.5] }),
     fill: color(`--chart-${at + 1}`),
     width: 0,
   });

@@ -55,7 +55,7 @@ export function failureGroups(page: Page, queue: QueueRef, actions: JobActions) 
         element("h2", {}, selected === undefined ? "Causes of failure" : "One cause of failure"),
         rows.length > 0 &&
           table(
-            ["Error", "Step", "Backing off", "Failed", "Since", "Latest", ""],
+            ["Error", "Step", "Backing off", "Failed", "First", "Latest", ""],
             rows,
             "rows failures",
           ),
@@ -84,7 +84,7 @@ function groupRow(
     element(
       "td",
       { class: "number", "data-label": label },
-      element(total > 0 ? "b" : "span", {}, count(total), !isComplete && "+"),
+      element(total > 0 ? "strong" : "span", {}, count(total), !isComplete && "+"),
     );
   const when = (label: string, at: number) =>
     element("td", { class: "number", "data-label": label, title: time(at) }, relative(at));
@@ -101,7 +101,7 @@ function groupRow(
     element("td", { "data-label": "step" }, step !== undefined && stepName(step)),
     jobs("backing off", group.backingOff),
     jobs("failed", group.failed),
-    when("since", group.firstAt),
+    when("first", group.firstAt),
     when("latest", group.lastAt),
     element(
       "td",

@@ -31,10 +31,13 @@ export function kindCountText(status: AnyQueueStatus, kind: JobKind): string {
   return kind.only === "backoff" ? `${text}+` : `≤ ${text}`;
 }
 
-/** Returns a job's state, unless it is known to be backing off. */
+/** Names a job's state as the lists do. It stays `delayed` if the job does not show which kind it is. */
 export function stateName({ state, reason, waitingFor }: JobRow): string {
   const isBackoff = reason?.kind === "backoff" || waitingFor?.some((wait) => wait.isBackoff);
-  return state === "delayed" && isBackoff ? "backing off" : state;
+  const isKnown = isBackoff || waitingFor !== undefined || reason?.kind === "scheduled";
+  return state === "delayed" && isKnown
+    ? kindName({ state, only: isBackoff ? "backoff" : "planned" })
+    : state;
 }
 
 export function mayHaveFailures({

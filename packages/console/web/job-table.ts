@@ -148,7 +148,9 @@ function remarkOf(queue: QueueRef, job: JobRow): Child[] {
       progress && note("progress ", jsonCode(progress)),
     ];
   if (state === "completed") return [jsonCode(result)];
-  if (state === "failed" && error) return [errorText(error)];
+  // The error of a step that backs off is only in the reason.
+  const hasOwnError = state === "failed" || (reason?.kind === "backoff" && !job.waitingFor);
+  if (hasOwnError && error) return [errorText(error)];
   return [reason && reasonText(queue, reason)];
 }
 

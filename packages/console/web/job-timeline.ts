@@ -2,6 +2,7 @@ import type { JobAnswer, QueueRef, StepRow } from "../src/queue-types.js";
 import { type Child, element, note, table } from "./element.js";
 import { nameLabel } from "./escapes.js";
 import { count, counted, duration, time } from "./format.js";
+import { stateName } from "./job-kinds.js";
 import { jsonCode } from "./job-table.js";
 import { errorText, jobLink, stateBadge } from "./queue-links.js";
 import { timeAxis } from "./time-axis.js";
@@ -62,7 +63,7 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
     const isLast = at === job.attemptLog.length - 1;
     return {
       ...{ title: [`Attempt ${attempt}`], depth: 0, startedAt, endedAt },
-      state: error === undefined && isLast ? job.state : "failed",
+      state: error === undefined && isLast ? stateName(job) : "failed",
       remark: error && errorText(error),
     };
   });
@@ -81,7 +82,7 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
     first === undefined
       ? job.startedAt === undefined
       : first.attempt === 1 && first.startedAt !== undefined;
-  const state = first === undefined ? job.state : "waited";
+  const state = first === undefined ? stateName(job) : "waited";
   const queued: Span = {
     title: ["In the queue"],
     depth: 0,

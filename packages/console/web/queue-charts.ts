@@ -10,6 +10,10 @@ const everyMs = 5_000;
 const wholeSteps = [0, 1, 2, 3, 4, 5, 6, 7].flatMap((power) =>
   [1, 2, 5].map((one) => one * 10 ** power),
 );
+const total = {
+  label: "in the last hour",
+  of: (values: readonly number[]) => values.reduce((sum, one) => sum + one),
+};
 const highest = {
   label: "highest in the last hour",
   of: (values: readonly number[]) => Math.max(...values),
@@ -17,14 +21,19 @@ const highest = {
 
 const QUEUE_CHARTS: readonly ChartSpec<QueueMinute>[] = [
   {
-    title: "Outcomes per minute",
+    title: "Finished jobs per minute",
     ...{ unit: roughly, least: 4, steps: wholeSteps, barsClass: "outcomes" },
     lines: [
       ["completed", ({ completed }) => completed],
-      ["failed attempts", ({ failedAttempts }) => failedAttempts ?? null],
-      ["failed jobs", ({ failed }) => failed],
+      ["failed", ({ failed }) => failed],
     ],
-    overall: { label: "in the last hour", of: (values) => values.reduce((sum, one) => sum + one) },
+    overall: total,
+  },
+  {
+    title: "Failed attempts per minute",
+    ...{ unit: roughly, least: 4, steps: wholeSteps, barsClass: "attempts" },
+    lines: [["of jobs and steps", ({ failedAttempts }) => failedAttempts ?? null]],
+    overall: total,
   },
   {
     title: "Depth",
@@ -33,7 +42,7 @@ const QUEUE_CHARTS: readonly ChartSpec<QueueMinute>[] = [
     overall: highest,
   },
   {
-    title: "Waiting time of the jobs that started",
+    title: "Waiting time before a start",
     ...{ unit: duration, least: 100, barsClass: "wait" },
     lines: [["average", ({ waitMs }) => waitMs ?? null]],
     overall: highest,
@@ -42,7 +51,7 @@ const QUEUE_CHARTS: readonly ChartSpec<QueueMinute>[] = [
 
 /** The charts of a queue's last hour. */
 export function queueCharts(page: Page, queue: QueueRef): View {
-  const root = element("section", { class: "charts", "aria-label": "The last hour" });
+  const root = element("section", { class: "charts hour", "aria-label": "The last hour" });
   const charts = new Charts(root, QUEUE_CHARTS);
   let isClosed = false;
   const draw = async (): Promise<void> => {

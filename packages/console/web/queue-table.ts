@@ -19,7 +19,12 @@ export function queueTable(queues: readonly AnyQueueStatus[]): HTMLElement {
     "Workers",
   ];
   const sorted = [...queues].sort((a, b) => Number(lacksWorker(b)) - Number(lacksWorker(a)));
-  return table([...titles, "Oldest waiting", "Why jobs wait"], sorted.map(queueRow), "rows queues");
+  const rows = table(
+    [...titles, "Oldest waiting", "Why jobs wait"],
+    sorted.map(queueRow),
+    "rows queues",
+  );
+  return element("div", { class: "scrolls" }, rows);
 }
 
 function lacksWorker({ reason }: AnyQueueStatus): boolean {

@@ -223,7 +223,8 @@ describe("d-engine console next to an application", () => {
       await open("Queues");
       await page.getByRole("link", { name: shown }).click();
       await row(new RegExp(`^running.* pid ${process.pid} on`)).waitFor();
-      await row(`TypeError: ${shown}`).waitFor();
+      await page.locator(".failures", { hasText: "TypeError: <b>" }).waitFor();
+      await page.locator(".job-rows tr", { hasText: `TypeError: ${shown}` }).waitFor();
       expect(await page.locator("main td b, h1 b").count()).toBe(0);
       await picture("queues");
       await page.getByRole("button", { name: "Retry…" }).click();

@@ -135,7 +135,9 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
         .poll(async () => (await jobs.inspect("b"))?.reason?.kind, { interval: 10 })
         .toBe(name);
       await open(`queues/${name}`);
-      await row("b").getByText(reason).waitFor();
+      await row("b")
+        .getByText(name === "backoff" ? /^Error: down$/ : reason)
+        .waitFor();
       if (name === "rate") await picture("rate");
       await link("b").click();
       await page.locator(".banner", { hasText: "Why:" }).getByText(reason).waitFor();
@@ -382,10 +384,9 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await page.setViewportSize({ width: 390, height: 844 });
     await page.emulateMedia({ colorScheme: "dark" });
     await open("queues/single");
-    await page
-      .locator(".legend", { hasText: "completed 0failed attempts 2failed jobs 2in the last hour" })
-      .waitFor();
-    expect(await page.locator("figure canvas").count()).toBe(3);
+    await page.locator(".legend", { hasText: "completed 0failed 2in the last hour" }).waitFor();
+    await page.locator(".attempts .legend", { hasText: "of jobs and steps 2in" }).waitFor();
+    expect(await page.locator("figure canvas").count()).toBe(4);
     const job = `queues/${encodeURIComponent(markup("queue"))}/${encodeURIComponent(markup("id"))}`;
     for (const [name, hash, text] of [
       ["overview", "overview", "attention"],
