@@ -79,6 +79,7 @@ export class JobOutput {
     [this.#entries, this.#after] = [outputTail(all), next];
     this.#isCut ||= isCut || this.#entries.length < all.length;
     this.#draw();
+    if (more) this.#polling.reload();
   }
 
   #draw(): void {

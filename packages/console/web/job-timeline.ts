@@ -178,7 +178,7 @@ function bar(state: string, start: number, end: number): SVGElement {
     width: `${width}%`,
     height: "100%",
     rx: "2",
-    class: `is-${state}`,
+    class: `is-${state.replace(" ", "-")}`,
   };
   for (const [name, value] of Object.entries(attributes)) rect.setAttribute(name, value);
   return image;

@@ -43,7 +43,7 @@ export function errorText({ name, message, step }: JobError): HTMLElement {
   return element(
     "div",
     {},
-    element("span", { class: "error clipped" }, oneLine(`${name}: ${message}`)),
+    element("span", { class: "error clipped", title: message }, oneLine(`${name}: ${message}`)),
     step !== undefined && note("in step ", stepName(step)),
   );
 }

@@ -224,7 +224,7 @@ function jobSections(
 ): Child[] {
   const { state, find, failure } = selection;
   const shown = lists.filter(
-    ({ jobs, next }) => state !== undefined || jobs.length > 0 || next !== undefined,
+    ({ jobs, next }) => state !== undefined || jobs.length > 0 || (next !== undefined && !find),
   );
   const sections = shown.map((list) => jobList(status, list, selection, actions));
   const none = failure ? "No job has this cause of failure now." : "The queue has no jobs.";
@@ -237,5 +237,23 @@ function jobSections(
       element("h2", {}, "With this id: ", found.state),
       jobTable(status, found.state, [found], actions),
     );
-  return [byId, ...sections];
+  // Most texts are not groups, so empty lists must not push the matches out of sight.
+  const onward = lists
+    .filter((list) => list.next !== undefined && !shown.includes(list))
+    .map(({ state, only, next: after }) =>
+      element(
+        "a",
+        { href: queueHref(status, { state, only, find, after }) },
+        kindName({ state, only }),
+      ),
+    );
+  const hint =
+    onward.length > 0 &&
+    element(
+      "p",
+      { class: "note actions" },
+      "If this is a group, look further for its jobs in:",
+      ...onward,
+    );
+  return [byId, ...sections, hint];
 }

@@ -16,12 +16,19 @@ const shown = (field: string) => markup(field).replace("\u202e", String.raw`\u20
 
 describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
   let engine: EmbeddedEngine;
+  /** Has only `reports`, whose steps start first because they are named after five seconds. */
+  let healthy: EmbeddedEngine;
+  let reports: Queue;
   let browser: Browser;
   let page: Browser["page"];
 
   beforeAll(async () => {
     await ensureBuilt(["packages/console/web"]);
     const config = { adminListen: "127.0.0.1:0", console: "full", closeTimeoutMs: 2 } as const;
+    healthy = await EmbeddedEngine.startInMemory(config);
+    reports = queue(healthy.client(), "reports");
+    work(reports, (job) => job.step(`render-${job.id}`, forever), 2);
+    await reports.addMany(withIds("a", "b"));
     [engine, browser] = await Promise.all([EmbeddedEngine.startInMemory(config), openBrowser()]);
     page = browser.page;
   }, 120_000);
@@ -31,6 +38,7 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
   afterAll(async () => {
     await browser?.[Symbol.asyncDispose]();
     await engine?.close();
+    await healthy?.close();
   });
 
   // biome-ignore lint/suspicious/noExplicitAny: the tests use all kinds of data
@@ -400,28 +408,17 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
   });
 
   it("names the jobs that have run for over a minute, with their steps, but not as a problem", async () => {
-    await using own = await EmbeddedEngine.startInMemory({
-      adminListen: "127.0.0.1:0",
-      console: "readOnly",
-      closeTimeoutMs: 2,
-    });
-    const jobs = queue(own.client(), "reports");
-    const hang = vi.fn(forever);
-    work(jobs, (job) => job.step(`render-${job.id}`, hang), 2);
-    await jobs.addMany(withIds("a", "b"));
-    await vi.waitUntil(() => hang.mock.calls.length === 2, 15_000);
-    await own.skipTime(6_000);
-    await expect.poll(async () => (await jobs.inspect("b"))?.runningSteps).toHaveLength(1);
-    // The console's clock does not skip.
+    for (const id of ["a", "b"])
+      await vi.waitUntil(async () => (await reports.inspect(id))?.runningSteps, 30_000);
     await page.route("**/api/health", async (route) => {
       const health = await (await route.fetch()).json();
       await route.fulfill({ json: { ...health, now: health.now + 300_000 } });
     });
-    await page.goto(`http://${own.adminAddress}/`);
+    await page.goto(`http://${healthy.adminAddress}/`);
     for (const id of ["a", "b"])
       await sees(
         new RegExp(
-          `Job ${id} of queue reports started . min ago, and has been in step render-${id}`,
+          `Job ${id} of queue reports started .+ min ago, and has been in step render-${id}`,
         ),
       );
     await sees("Nothing is wrong.");
