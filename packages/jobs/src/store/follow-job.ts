@@ -14,7 +14,7 @@ export function followJob(
     let last: JobInfo | undefined;
     for (;;) {
       await changes.next();
-      let [job] = await readJobs(store, [id], { signal });
+      let [job] = await changes.persist(() => readJobs(store, [id], { signal }));
       if (job === undefined && last !== undefined) {
         // A finished job may be removed before it is read, but its watch reports how it has ended.
         if (changes.end === undefined) continue;

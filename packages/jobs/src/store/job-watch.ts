@@ -1,8 +1,11 @@
 import type { KeySelection, Watch } from "@d-engine/client";
-import { scopeOf, WaitBounds } from "@d-engine/coordination/internal";
-import { abortable, EngineError, isEngineError } from "@d-engine/core";
+import { isPassing, retryBackoff, scopeOf, WaitBounds } from "@d-engine/coordination/internal";
+import { abortable, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { type JobRecord, parseRecord } from "./job-record.js";
 import type { QueueStore } from "./queue-store.js";
+
+/** A reader waits this long for a store that does not respond. */
+const outageMsMax = 60_000;
 
 interface Watched {
   readonly id: string;
@@ -77,16 +80,28 @@ class JobWatch {
     return abortable(this.#next(), this.#bounds.signal);
   }
 
+  /** Repeats a read while the store is unavailable, as during a slow takeover. */
+  async persist<T>(read: () => Promise<T>): Promise<T> {
+    const { clock } = this.#store;
+    const [backoff, endMs] = [retryBackoff(clock), clock.nowMs() + outageMsMax];
+    for (;;) {
+      try {
+        return await read();
+      } catch (error) {
+        if (!isPassing(error) || clock.nowMs() >= endMs) throw error;
+        await sleep(clock, backoff.nextMs(), { signal: this.#closing.signal });
+      }
+    }
+  }
+
   #start(): Promise<unknown> {
     const { id, others } = this.#watched;
-    const watches = [this.#store.keys.job(id), ...others].map((key, at) => {
-      const watch = this.#watch(key);
-      this.#follow(key, watch, at === 0).catch((error: unknown) => {
+    const watches = [this.#store.keys.job(id), ...others].map(async (key, at) => {
+      this.#follow(key, await this.#watch(key), at === 0).catch((error: unknown) => {
         if (!this.#closing.signal.aborted) this.#bounds.end(error);
       });
-      return watch;
     });
-    return Promise.all(watches.map((watch) => watch.ready()));
+    return Promise.all(watches);
   }
 
   async #next(): Promise<void> {
@@ -104,8 +119,12 @@ class JobWatch {
     this.#closing.abort();
   }
 
-  #watch(key: KeySelection): Watch {
-    return this.#store.client.watch(key, { signal: this.#closing.signal });
+  #watch(key: KeySelection): Promise<Watch> {
+    return this.persist(async () => {
+      const watch = this.#store.client.watch(key, { signal: this.#closing.signal });
+      await watch.ready();
+      return watch;
+    });
   }
 
   async #follow(key: KeySelection, first: Watch, isRecord: boolean): Promise<never> {
@@ -123,8 +142,7 @@ class JobWatch {
       } catch (error) {
         if (!isEngineError(error, "COMPACTED")) throw error;
       }
-      watch = this.#watch(key);
-      await watch.ready();
+      watch = await this.#watch(key);
       if (isRecord && (await this.#store.read(key)).count === 0) this.end ??= "removed";
       this.#notify();
     }

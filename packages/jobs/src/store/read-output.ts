@@ -1,3 +1,4 @@
+import type { KeySelection } from "@d-engine/client";
 import type { OutputEvent, OutputOptions } from "../api/output-types.js";
 import { parse, parseRecord } from "./job-record.js";
 import { watchJob } from "./job-watch.js";
@@ -19,14 +20,16 @@ export function readOutput(
   const others = [{ prefix }];
   return watchJob(store, { id, others, signal: options.signal }, async function* (changes, signal) {
     const follows = options.follow ?? true;
+    const readOnce = (keys: KeySelection) => store.read(keys, { limit: chunksPerRead, signal });
+    const read = follows ? (keys: KeySelection) => changes.persist(() => readOnce(keys)) : readOnce;
     let after = options.after ?? "";
     let createRevision: number | undefined;
     for (let isBehind = false; ; ) {
       if (follows && !isBehind) await changes.next();
       const span = { start: `${prefix}${after}\0`, end };
-      const page = await store.read(span, { limit: chunksPerRead, signal });
+      const page = await read(span);
       // Reading the job second proves that its output had not been removed.
-      const [job] = (await store.read(store.keys.job(id), { signal })).entries;
+      const [job] = (await read(store.keys.job(id))).entries;
       createRevision ??= job?.createRevision;
       if (job === undefined || job.createRevision !== createRevision) throw noSuchJob(store, id);
       for (const { value } of page.entries) {
