@@ -130,12 +130,15 @@ describe("the output of a job", () => {
   it("finds the step of a callback, and warns if it cannot", async () => {
     const { lines, warnings } = await run(async (job) => {
       await job.step("outer", () => job.step("inner", () => later(() => job.emit(1))));
-      const done = gate();
+      const [done, asked] = [gate(), gate()];
+      const foreign = asked.opened.then(() => later(() => job.emit("foreign")));
       const slow = job.step("slow", () => done.opened);
       const quick = job.step("quick", async ({ emit }) => {
         await later(() => emit(2));
         job.emit(3);
         await later(() => job.emit(4));
+        asked.open();
+        await foreign;
       });
       void quick.then(() => job.emit(5));
       await quick;
@@ -144,7 +147,7 @@ describe("the output of a job", () => {
       done.open();
       await slow;
     });
-    expect(lines).toEqual(["inner:1", "quick:2", "quick:3", ":4", ":5", ":6"]);
+    expect(lines).toEqual(["inner:1", "quick:2", "quick:3", "quick:4", ":foreign", ":5", ":6"]);
     expect(warnings).toEqual([expect.stringContaining("use the step's own function")]);
   });
 
@@ -159,11 +162,18 @@ describe("the output of a job", () => {
             job.emit(attempt);
             await bed.cluster.advance(attempt === 1 ? 1_400 : 900);
             job.emit(attempt);
+            await new Promise((resolve) => queueMicrotask(() => resolve(job.emit(attempt))));
           },
           { attempts: 2, timeoutMs: 1_000 },
         ),
       );
-      expect(linesOf(await eventsOf(bed.jobs, id))).toEqual(["a:1", "a:(restart)", "a:2", "a:2"]);
+      expect(linesOf(await eventsOf(bed.jobs, id))).toEqual([
+        "a:1",
+        "a:(restart)",
+        "a:2",
+        "a:2",
+        "a:2",
+      ]);
     }),
   );
 
@@ -209,6 +219,30 @@ describe("the output of a job", () => {
     expect(lines).toEqual([":start", "a:1", "a:(restart)", "a:2"]);
     expect((await jobs.get(id))?.error?.step).toBe("a");
   });
+
+  it.each([45_000, 200_000])("waits up to a minute in an outage of %i ms", (outageMs) =>
+    withQueue(async (bed) => {
+      const { id } = await bed.jobs.add(null);
+      await using _ = bed.work(async (job) => {
+        job.emit(1);
+        await job.waitFor("go");
+        job.emit(2);
+      });
+      const reader = bed.jobs.output(id);
+      await reader.next();
+      await bed.jobs.send(id, "go");
+      await bed.drained();
+      const node = await bed.cluster.crash("leader");
+      const next = reader.next().then(
+        ({ value }) => value.value,
+        ({ code }) => code,
+      );
+      await bed.cluster.advance(outageMs);
+      await bed.cluster.restart(node);
+      expect(await next).toBe(outageMs < 60_000 ? 2 : "CONNECTION_TIMEOUT");
+      await reader.return!();
+    })(),
+  );
 
   it("is not mistaken for stored steps", async () => {
     const { jobs, until, onError } = await testQueue();

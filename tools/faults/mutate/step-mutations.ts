@@ -11,6 +11,14 @@ export const stepMutations: readonly Mutation[] = [
     tests: ["packages/jobs/test/steps.test.ts"],
   },
   {
+    name: "replay-repeats-output",
+    breaks: "a replay does not repeat emitted values",
+    file: "packages/jobs/src/worker/output/output-log.ts",
+    find: "index < (earlier?.settled ?? 0)",
+    replace: "index < 0",
+    tests: ["packages/jobs/test/output.test.ts"],
+  },
+  {
     name: "step-of-old-attempt-is-stored",
     breaks: "only the attempt that owns a job can store a step",
     file: "packages/jobs/src/worker/steps/attempt-store.ts",

@@ -6,6 +6,7 @@ import {
 } from "../../store/stored-output.js";
 import type { AttemptPort, Emission } from "./attempt-port.js";
 import type { Call } from "./call.js";
+import { callbackOrigin } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import type { StepAttempt } from "./working-steps.js";
 
@@ -51,6 +52,8 @@ export class Emitter {
     }
     // Nothing awaits this code, so it is a callback: of the outcome that has just come, or of a step.
     const all = working.innermost();
+    const tracked = callbackOrigin();
+    if (tracked !== undefined && all.includes(tracked)) return tracked;
     if (isReacting && all.every(({ after }) => after !== lastGiven)) return "handler";
     if (all.length === 1) return all[0]!;
     this.#port.warn(

@@ -3,6 +3,7 @@ import { EngineError } from "@d-engine/core";
 import type { StepContext, StepOptions } from "../../api/handler-types.js";
 import { isTracing, startStepSpan } from "../../api/trace-spans.js";
 import type { Call } from "./call.js";
+import { trackingCallbacks } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import { LazyStepContext } from "./step-context.js";
 import type { StepAttempt } from "./working-steps.js";
@@ -63,7 +64,10 @@ function withinTimeout(
   const context = hasDefaultArgument(step) ? undefined! : new LazyStepContext(run, attempt, own);
   call.signal = own;
   run.isStale = true;
-  const working = run.working.run(attempt, step.work, context);
+  const working =
+    timeoutMs || run.open.size > 1
+      ? trackingCallbacks(attempt, () => run.working.run(attempt, step.work, context))
+      : run.working.run(attempt, step.work, context);
   if (!timeoutMs) return working;
   return new Promise((resolve, reject) => {
     const timer = port.clock.setTimer(timeoutMs, () => {
