@@ -52,11 +52,15 @@ export function failureGroups(page: Page, queue: QueueRef, actions: JobActions) 
       element(
         "section",
         { class: "card", "aria-label": "Causes of failure" },
-        element("h2", {}, selected === undefined ? "Causes of failure" : "One cause of failure"),
+        element(
+          "h2",
+          {},
+          selected === undefined ? "Causes of failure" : "The selected cause of failure",
+        ),
         rows.length === 0 && note("None found so far."),
         rows.length > 0 &&
           table(
-            ["Error", "Step", "Backing off", "Failed", "First", "Latest", ""],
+            ["Error", "Step", "Backing off", "Failed", "Since at least", "Latest", ""],
             rows,
             "rows failures",
           ),

@@ -160,7 +160,7 @@ export class JobActions {
       title: "Retry all jobs with this cause?",
       text:
         "Failed jobs get new attempts, and jobs that are backing off use their next attempt at once. " +
-        "A job that must be retried from a chosen step stays failed.",
+        "Finished steps do not run again. A job that may have undone some of them stays failed; retry it on its own page.",
       subject: step === undefined ? cause : `${cause}\nin step ${nameLabel(step)}`,
       action: "Retry these",
     });

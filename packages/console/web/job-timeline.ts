@@ -55,7 +55,14 @@ export function timeline(queue: QueueRef, job: Job, now: number): HTMLElement {
   });
   const title =
     duration(Math.max(0, to - from)) + (axis.isShortened ? ", with long spans shortened" : "");
-  return element("div", {}, table(["", "State", title, "Time", "Outcome"], rows, "rows timeline"));
+  const omitted =
+    (job.attemptLog[0]?.attempt ?? 1) > 1 && note("Only the latest attempts are kept.");
+  return element(
+    "div",
+    {},
+    omitted,
+    table(["", "State", title, "Time", "Outcome"], rows, "rows timeline"),
+  );
 }
 
 function spansOf(queue: QueueRef, job: Job): Span[] {

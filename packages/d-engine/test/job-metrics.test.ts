@@ -61,8 +61,7 @@ describe("a queue", () => {
     );
     await drain(bed, handler);
     await engine.skipTime(hourMs / 2);
-    const message =
-      "Most attempts fail: 6 have failed so far, the latest 30 min ago. 6 jobs are backing off.";
+    const message = "Most attempts fail. 6 jobs are backing off; the latest failed 30 min ago.";
     expect(await failing(engine)).toEqual([
       { severity: "error", area: "jobs", name: "q", message },
     ]);
@@ -144,6 +143,13 @@ describe("a queue", () => {
       await bed.jobs.runAllNow();
     }
     expect(await failing(bed.engine)).toHaveLength(1);
+  });
+
+  it("counts the runs that have dropped output", async () => {
+    const bed = await testQueue({ valueBytesMax: 4_096 });
+    await bed.jobs.addMany([{ data: 10 }, { data: 5_000 }]);
+    await drain(bed, (job) => job.emit("x".repeat(Number(job.data))));
+    expect(await scrape(bed.engine)).toMatchObject({ "queue_output_drops_total q": 1 });
   });
 
   it("has no history if a minute is unreadable", async () => {

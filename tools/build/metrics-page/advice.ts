@@ -101,6 +101,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   queue_last_failure_timestamp_seconds: "recent: a job has failed for good",
   queue_attempts_total: "`failed` rises: jobs have run out of attempts",
   queue_failing: "1: the log and the console show the errors",
+  queue_output_drops_total: "rising: jobs emit over 16 MiB, or the store is full",
   queue_backing_off_jobs: "rising: a service that the jobs call is down",
   queue_run_duration_seconds: "near the jobs' `timeoutMs`",
   queue_wait_duration_seconds: "rising: too few workers, or a limit",

@@ -126,10 +126,10 @@ export function queueProblems(queue: AnyQueueStatus, now: number): Problem[] {
 export function failingProblems(queue: MeasuredQueue, now: number): Problem[] {
   const { kind: area, name, totals, backingOff = 0 } = queue;
   if (!isFailing(totals.trend, queue, now)) return [];
-  const { failures, failedAt } = totals.trend;
-  const attempts = `${counted(failures, "has", "have")} failed so far, the latest ${spanText(now - failedAt)} ago`;
-  const jobs = backingOff > 0 ? ` ${counted(backingOff, "job is", "jobs are")} backing off.` : "";
-  return [{ severity: "error", area, name, message: `Most attempts fail: ${attempts}.${jobs}` }];
+  const latest = `the latest failed ${spanText(now - totals.trend.failedAt)} ago`;
+  const jobs =
+    backingOff > 0 ? ` ${counted(backingOff, "job is", "jobs are")} backing off; ${latest}.` : "";
+  return [{ severity: "error", area, name, message: `Most attempts fail.${jobs}` }];
 }
 
 export function scheduleProblems({ name, state, error, missedAt }: ScheduleInfo): Problem[] {

@@ -179,6 +179,10 @@ export const JOB_METRICS: readonly JobMetric[] = [
     help: "1 if queues are missing here, because there are more than 100 or one is unreadable",
     read: ({ omitsQueues }) => [{ value: Number(omitsQueues) }],
   },
+  perQueue("queue_output_drops_total", "runs of jobs that could not store all their output", {
+    kind: "counter",
+    read: ({ kind, totals }) => (kind === "jobs" ? [{ value: totals.drops[0] ?? 0 }] : []),
+  }),
   perSchedule(
     "schedule_runs_total",
     "runs by outcome: `done`, `failed`, `timed_out`, or `stopped` with their process",

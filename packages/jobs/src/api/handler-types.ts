@@ -188,7 +188,7 @@ export interface StepContext {
   readonly attempt: number;
   /** Aborts with `job.signal`, after the step's `timeoutMs`, and at a graceful cancellation. */
   readonly signal: AbortSignal;
-  /** Like `job.emit`, for this attempt of this step. Use it in the callbacks of steps that run side by side. */
+  /** Like `job.emit`, but for this attempt of this step, wherever it is called from. */
   readonly emit: (value: unknown) => void;
 }
 

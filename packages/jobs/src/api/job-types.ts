@@ -149,8 +149,8 @@ export interface JobError {
   readonly name: string;
   readonly message: string;
   /**
-   * The stack trace, followed by a line `Code: …` if the error has a `code`, and a line
-   * `Caused by: …` for each of its first five causes.
+   * The stack trace, followed by a line `Code: …` if the error has a `code` or an HTTP status, and a
+   * line `Caused by: …` for each of its first five causes.
    */
   readonly stack?: string;
   /** The step that threw the error, or that was running when the attempt timed out. */

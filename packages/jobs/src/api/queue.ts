@@ -354,7 +354,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * @example
    * for await (const event of videos.output(id)) if (event.kind === "value") console.log(event.value);
    * @throws EngineError `INVALID_REQUEST` if `after` is not a cursor; `KEY_NOT_FOUND` if the job does not
-   *   exist, or is removed before the end of its output is read; `CLOSED`
+   *   exist, or is removed before the end of its output is read; the error of a read that has
+   *   failed for a minute; `CLOSED`
    */
   output<Value = unknown>(
     id: string,

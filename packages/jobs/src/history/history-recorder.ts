@@ -114,6 +114,12 @@ export class HistoryRecorder {
     this.ended("undecided", id);
   }
 
+  droppedOutput(id: string): void {
+    const { drops } = this.#pending.totals;
+    drops[0] = (drops[0] ?? 0) + 1;
+    this.ended("undecided", id);
+  }
+
   /** Drops the figures that are not stored yet, because the queue has been deleted. */
   discard(): void {
     this.#pending.clear();

@@ -16,10 +16,12 @@ export interface QueueTotals {
   readonly outcomes: number[];
   readonly ran: Durations;
   readonly waited: Durations;
+  /** The number of runs that have dropped output, if any have. Every row must be a list. */
+  readonly drops: number[];
   readonly trend: FailureTrend;
 }
 
-const summed = ["outcomes", "ran", "waited"] as const;
+const summed = ["outcomes", "ran", "waited", "drops"] as const;
 
 /** Reads the totals of the queue with this key prefix. */
 export async function readTotals(client: EngineClient, prefix: string): Promise<QueueTotals> {
@@ -38,11 +40,12 @@ function rowsIn(value: Uint8Array | undefined): Readonly<Record<string, unknown>
 }
 
 function decodeTotals(value: Uint8Array | undefined): QueueTotals {
-  const { outcomes, ran, waited, trend } = rowsIn(value);
+  const { outcomes, ran, waited, drops, trend } = rowsIn(value);
   return {
     outcomes: countsIn(outcomes),
     ran: countsIn(ran),
     waited: countsIn(waited),
+    drops: countsIn(drops),
     trend: decodeTrend(countsIn(trend)),
   };
 }
@@ -52,6 +55,7 @@ export class AddedTotals {
   readonly outcomes = ATTEMPT_OUTCOMES.map(() => 0);
   readonly ran: Durations = [];
   readonly waited: Durations = [];
+  readonly drops: number[] = [];
   readonly recent = new RecentAttempts();
 
   add(later: AddedTotals): void {

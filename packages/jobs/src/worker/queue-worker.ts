@@ -509,6 +509,7 @@ export class QueueWorker<Data> implements Worker {
       this.#stats.failed += 1;
       void this.#reports.failure(unrecorded(ending, job.claim.job.id), job.attempt, false);
     }
+    if (job.output?.hasDropped) this.#history.droppedOutput(job.claim.job.id);
     if (job.span !== undefined) job.endSpan(ending);
     this.#checkDrained();
   }

@@ -23,6 +23,7 @@ interface Pending {
 
 /** Stores the output of one attempt in order, with one write at a time. `Emitter` limits the backlog. */
 export class OutputWriter {
+  hasDropped = false;
   readonly #store: QueueStore;
   readonly #attempt: WritingAttempt;
   #log: OutputLog | undefined;
@@ -110,7 +111,7 @@ export class OutputWriter {
       }
       if (isRefused || !(isTooLarge || isFull(error))) throw error;
       const why = isTooLarge ? "a value exceeds the store's valueBytesMax" : "the store is full";
-      this.#attempt.warn(`part of its output was dropped, because ${why}`);
+      this.#reportDrop(`part of its output was dropped, because ${why}`);
       return await this.#write(pending, from, true);
     }
   }
@@ -118,6 +119,11 @@ export class OutputWriter {
   #stop(warning: string | undefined): void {
     this.#isStopped = true;
     this.#pending = [];
-    if (warning !== undefined) this.#attempt.warn(warning);
+    if (warning !== undefined) this.#reportDrop(warning);
+  }
+
+  #reportDrop(warning: string): void {
+    this.hasDropped = true;
+    this.#attempt.warn(warning);
   }
 }
