@@ -49,7 +49,7 @@ async function serve(request, response) {
   if (response.destroyed) return;
   for await (const event of events)
     response.write(`id: ${event.cursor}\ndata: ${JSON.stringify(event)}\n\n`);
-  response.write("event: end\ndata:\n\n");
+  return response.write("event: end\ndata:\n\n");
 }
 
 if (cluster.isWorker) chats.work(agent, { concurrency: 10 });
