@@ -22,7 +22,7 @@
  *   child/BROOD/~ID            a child whose journal outlasts it; see retained-journals.ts
  *   orphans/BROOD              children that are to be canceled
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
- *   history/N                  ten minutes of figures; see history/stored-history.ts
+ *   history/N                  recent figures, and totals; see history/stored-history.ts
  *   use-reserve[/PERCENT]      never written; see `usingReserve`
  *   probe                      never written; see worker/parent-access.ts
  *   live/config                the settings

@@ -15,7 +15,7 @@ export function queueApi({ plan, client, load, onError }: ApiSetup): JobApi {
     isBulkAtomic: true,
     keys: {
       prefix: "_coordination/jobs/",
-      permanent: /^work\/(live\/(config|wake|delay|cancel)|history\/[0-6])$/,
+      permanent: /^work\/(live\/(config|wake|delay|cancel)|history\/[0-8])$/,
     },
     configure() {
       const { groupConcurrency, keep } = plan;
