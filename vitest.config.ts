@@ -59,6 +59,7 @@ const oneByOne = {
   simulations: [
     "packages/simulator/src/{run-plan,after-loss}.test.ts",
     "packages/simulator/src/scenarios/{disks,members,turns}.test.ts",
+    "packages/simulator/src/scenarios/{checkpoints,elections,lifetimes,replacement,snapshots,votes}.test.ts",
     "packages/d-engine/src/{shared/handover,transact-simulation}.test.ts",
     "packages/jobs/test/{faults,feature-faults,generated/handlers,generated/output}.test.ts",
   ],

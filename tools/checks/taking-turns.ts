@@ -107,6 +107,18 @@ export const TURNS = [
   ["tools/faults/chaos/disks/disks.test.ts", "tools/faults/chaos/directories/directories.test.ts"],
   ["packages/kv/src/room/store-memory.test.ts", "tools/faults/crash-test/crash-test.test.ts"],
   ["tools/faults/chaos/chaos.test.ts", "tools/faults/chaos/jobs/jobs.test.ts"],
+  [
+    "packages/simulator/src/scenarios/checkpoints.test.ts",
+    "packages/simulator/src/scenarios/snapshots.test.ts",
+  ],
+  [
+    "packages/simulator/src/scenarios/elections.test.ts",
+    "packages/simulator/src/scenarios/votes.test.ts",
+  ],
+  [
+    "packages/simulator/src/scenarios/lifetimes.test.ts",
+    "packages/simulator/src/scenarios/replacement.test.ts",
+  ],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
