@@ -201,7 +201,7 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     expect(await page.evaluate("document.activeElement.closest('main') !== null")).toBe(true);
   });
 
-  it("searches the data of jobs, says how far it got, and goes on", async () => {
+  it("searches the data of jobs, says how far it got, and continues", async () => {
     await named("texts").addMany(
       Array.from({ length: 60 }, (_, at) => ({ data: at % 2 ? "Ann Lee" : "Bob" })),
     );

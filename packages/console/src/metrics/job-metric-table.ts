@@ -126,7 +126,7 @@ export const JOB_METRICS: readonly JobMetric[] = [
   ),
   perQueue(
     "queue_attempts_total",
-    "attempts by outcome: `completed`, `failed` for good, `retried` or `step_retried`",
+    "attempts by outcome: `completed`, `failed` without a retry, `retried` or `step_retried`",
     byOutcome(ATTEMPT_OUTCOMES),
   ),
   perQueue(

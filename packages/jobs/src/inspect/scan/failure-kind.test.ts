@@ -21,6 +21,7 @@ describe("the kind of an error", () => {
     ["no route to [fe80::abcd]:80", "no route to db.internal:5432"],
     ["POST https://a.example/hooks/ann: 503", "POST http://b.example/401?x=y: 503"],
     ["lost 3f2b8c1e-401a-4d2f-9b1c-0a1b2c3d4e5f", "lost abcdefab-abcd-abcd-abcd-abcdefabcdef"],
+    ["request req_adeacade", "request req_0a1b2c3d"],
     ["No such customer: cus_NffrFeUfNV", "No such customer: cus_9s6XKzkNRi"],
     ["upload VxStGXRaZjdHiBmyT is gone", "upload V1StGXR8_Z5jdHi6B-myT is gone"],
     ['user "ann" is locked', 'user "bob" is locked'],

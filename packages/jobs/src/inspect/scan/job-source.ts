@@ -12,7 +12,7 @@ export interface SourceEntry {
   readonly bytes: number;
 }
 
-/** What a scan needs from the record of a job. */
+/** The parts of a job's record that a scan needs. */
 export interface ScannedJob {
   readonly state: InspectedState;
   readonly group: string | undefined;

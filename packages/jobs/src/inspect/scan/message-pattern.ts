@@ -23,7 +23,7 @@ const variableParts = [
   /(?<=\b(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ETIMEDOUT) )\S+/g,
   // IPv6 addresses, UUIDs, hashes, and ids like `cus_NffrFeUf`, none of which need to have a digit.
   /(?<![\w:])\[?(?:[\da-f]{0,4}:){2,7}[\da-f]{1,4}\b\]?/gi,
-  /\b[\da-f]{8,}(?:-[\da-f]{4,})*\b/gi,
+  /(?<![a-z\d])[\da-f]{8,}(?:-[\da-f]{4,})*\b/gi,
   /\b[a-z]+_\w*[A-Z]\w*/g,
   // A quoted word is a value, except in JSON and in JavaScript's own errors.
   /(?<![^\s(=]|reading |setting |": )(["'`])[^\s"'`]+\1(?!:)/g,
