@@ -119,6 +119,22 @@ export const TURNS = [
     "packages/simulator/src/scenarios/lifetimes.test.ts",
     "packages/simulator/src/scenarios/replacement.test.ts",
   ],
+  ["packages/d-engine/test/threaded-engine.test.ts", "packages/d-engine/test/join.test.ts"],
+  [
+    "packages/d-engine/test/directory-commands.test.ts",
+    "packages/d-engine/test/framework-loading.test.ts",
+  ],
+  [
+    "packages/d-engine/test/divergence.test.ts",
+    "packages/d-engine/test/etcd-serve/listeners.test.ts",
+  ],
+  ["packages/d-engine/test/watch-process.test.ts", "packages/d-engine/test/backup-process.test.ts"],
+  ["packages/d-engine/test/space.test.ts", "packages/d-engine/test/auth-cluster.test.ts"],
+  [
+    "tools/checks/packages/newcomer.test.ts",
+    "tools/checks/compatibility/surface/single-node.test.ts",
+  ],
+  ["tools/checks/interop/etcd-clients.test.ts", "tools/checks/interop/etcd-failover.test.ts"],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
