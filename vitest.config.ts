@@ -77,6 +77,8 @@ const oneByOne = {
     "packages/etcd/src/snapshot/etcd-file.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
+    // It needs a process in which no earlier file has opened a port.
+    "packages/d-engine/src/blocking-writes.test.ts",
   ],
   /** Tests that load nodes with short election timeouts, or wait to see that no election happens. */
   faults: [

@@ -2,11 +2,14 @@
 
 export type { Priority } from "./threads/call-thread.js";
 export { decompress, scrypt } from "./threads/compute.js";
+export { DiskSpeed } from "./threads/disk-speed.js";
 export {
+  blockingWrites,
   fileThreads,
   forbidBlocking,
   keepFileThread,
   whileStarting,
+  writeLone,
 } from "./threads/file-calls.js";
 export { descriptors, files, type SmallFile } from "./threads/files.js";
 export { TASK_INTERVAL_MS } from "./threads/thread-program.js";

@@ -66,6 +66,11 @@ export interface FileHandle {
    * Writes all of `source[start, end)` at `position`. `source` must not change during the write.
    */
   write(source: Uint8Array, start: number, end: number, position: number): Promise<void>;
+  /**
+   * Like `write`, for a node without peers. It may block the thread if the disk has proved fast. All
+   * files of a log pass the same `log` (rule: blocking-writes). @internal
+   */
+  writeLone?(source: Uint8Array, end: number, position: number, log: object): Promise<void>;
   /** Makes everything written so far durable. */
   sync(): Promise<void>;
   /** Throws `DATA_DIR_LOST` if this log file has been deleted, moved or replaced since it was opened. */

@@ -5,6 +5,7 @@ import {
   Worker,
 } from "node:worker_threads";
 import { invariant, realTime } from "@d-engine/core";
+import type { DiskSpeed } from "./disk-speed.js";
 import {
   type ModuleName,
   type Request,
@@ -27,6 +28,8 @@ export interface Call {
   readonly name: string;
   readonly args: readonly unknown[];
   readonly priority: Priority;
+  /** Gets the duration of a write, without the time that it has waited for a thread or the event loop. */
+  readonly speed?: DiskSpeed | undefined;
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
@@ -58,7 +61,7 @@ export class CallThread {
   readonly #worker: Worker;
   readonly #port: MessagePort;
   readonly #responses = new Int32Array(new SharedArrayBuffer(4));
-  readonly #range = new Float64Array(new SharedArrayBuffer(24));
+  readonly #range = new Float64Array(new SharedArrayBuffer(32));
   readonly #bytes = new Uint8Array(new SharedArrayBuffer(TRANSFER_BYTES_MAX));
   #sent = 0;
   #isClosed = false;
@@ -146,6 +149,7 @@ export class CallThread {
     if (typeof response === "number") {
       const [, target, at] = call.args as Transfer;
       if (call.name === "read") target.set(this.#bytes.subarray(0, response), at);
+      call.speed?.wrote(this.#range[3]!, realTime.nowMs());
       call.resolve(response);
     } else if ("result" in response) call.resolve(response.result);
     else call.reject(Object.assign(new Error(response.error.message), response.error));

@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import { realTime } from "@d-engine/core";
 import type { Call, Priority } from "./call-thread.js";
+import type { DiskSpeed } from "./disk-speed.js";
 import { callAsync, isNode, ThreadPool } from "./thread-pool.js";
 
 /*
@@ -70,6 +71,7 @@ export function diskCall<T = void>(
   name: string,
   args: readonly unknown[],
   priority: Priority = "normal",
+  speed?: DiskSpeed,
 ): Promise<T> {
   const isHurried = starts > 0 && priority !== "background";
   if (fileThreads.isCold && (isHurried || servers === 0)) {
@@ -82,10 +84,44 @@ export function diskCall<T = void>(
       if (sliceLeftMs() > 0) settle(result);
       else realTime.setImmediate(() => settle(result));
     };
-    const call: Call = { module: "fs", name, args, priority, resolve, reject };
+    const call: Call = { module: "fs", name, args, priority, speed, resolve, reject };
     fileThreads.run(call);
     const waitMs = isHurried ? sliceLeftMs() : 0;
     if (waitMs > 0) fileThreads.wait(call, waitMs);
+  });
+}
+
+/** The number of log writes that have skipped the thread, and the time for which they have blocked. */
+export const blockingWrites = { count: 0, totalMs: 0 };
+
+/**
+ * Makes a small write to the log of a node without peers. On a fast disk it blocks, because the way to
+ * a thread and back would take longer than the write (rule: blocking-writes).
+ */
+export function writeLone(
+  fd: number,
+  source: Uint8Array,
+  position: number,
+  speed: DiskSpeed,
+): Promise<number> {
+  // The syncs of a checkpoint would slow the write down, which says nothing about the next ones.
+  const sample = servers === 0 && fileThreads.isIdle ? speed : undefined;
+  if (sample?.isFast !== true)
+    return diskCall("write", [fd, source, 0, source.length, position], "log", sample);
+  return new Promise((resolve, reject) => {
+    // Otherwise a loop of writes would starve the sockets, and requests would never share a sync.
+    realTime.setImmediate(() => {
+      const fromMs = realTime.nowMs();
+      try {
+        resolve(fs.writeSync(fd, source, 0, source.length, position));
+      } catch (error) {
+        reject(error);
+      }
+      const nowMs = realTime.nowMs();
+      speed.wrote(nowMs - fromMs, nowMs);
+      blockingWrites.count += 1;
+      blockingWrites.totalMs += nowMs - fromMs;
+    });
   });
 }
 

@@ -54,6 +54,12 @@ export class ThreadPool {
     return this.#queue.length;
   }
 
+  /** Whether no call is waiting or running on a thread. */
+  get isIdle(): boolean {
+    for (const { call } of this.#threads) if (call !== undefined) return false;
+    return this.#queue.length === 0;
+  }
+
   /** Whether a call would have to wait for the first thread to start. */
   get isCold(): boolean {
     return isNode && this.#threads[0]?.isReady !== true && this.#failure === undefined;

@@ -34,7 +34,7 @@ export interface ThreadData {
   readonly port: MessagePort;
   /** The number of responses to calls, for a caller that waits without its event loop. */
   readonly responses: Int32Array;
-  /** The descriptor, length and position of a read or write. */
+  /** The descriptor, length and position of a read or write, and then its duration in milliseconds. */
   readonly range: Float64Array;
   readonly bytes: Uint8Array;
   readonly taskIntervalMs: number;
@@ -74,7 +74,10 @@ function serve(own: typeof globalThis, load: (name: string) => unknown, data: Th
     try {
       if (typeof request === "string") {
         const transfer = request === "write" ? fs.writeSync : fs.readSync;
-        port.postMessage(Reflect.apply(transfer, fs, [range[0], bytes, 0, range[1], range[2]]));
+        const fromMs = own.performance.now();
+        const count = Reflect.apply(transfer, fs, [range[0], bytes, 0, range[1], range[2]]);
+        range[3] = own.performance.now() - fromMs;
+        port.postMessage(count);
       } else {
         const call = (load(`node:${request.module}`) as Functions)[`${request.name}Sync`]!;
         port.postMessage({ result: Reflect.apply(call, undefined, request.args) });

@@ -1,6 +1,6 @@
 import type { RoleKind } from "@d-engine/core";
 import { busyFileRetries } from "@d-engine/platform";
-import { fileThreads } from "@d-engine/platform/internal";
+import { blockingWrites, fileThreads } from "@d-engine/platform/internal";
 import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
 import { BACKUP_METRICS } from "../backups/backup-metrics.js";
 import { VERSION } from "../version.js";
@@ -339,6 +339,16 @@ export const METRICS: readonly MetricRow[] = [
     "file_calls_waiting",
     "file calls that wait for one of those threads",
     () => fileThreads.waitingCalls,
+  ),
+  counter(
+    "blocking_writes_total",
+    "small log writes that this process made without those threads, because its disk was fast",
+    () => blockingWrites.count,
+  ),
+  counter(
+    "blocking_write_seconds_total",
+    "time for which those writes blocked the event loop",
+    () => blockingWrites.totalMs / 1000,
   ),
   counter(
     "connection_floods_total",

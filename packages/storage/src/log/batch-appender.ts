@@ -25,6 +25,8 @@ export interface WritePosition {
  * a rejection.
  */
 export class BatchAppender {
+  /** Whether the node has no peers, whose heartbeats a blocking write could delay. */
+  isAlone = false;
   readonly #context: LogContext;
   readonly #map: LogMap;
   /** Buffer for batches without records. One is enough, because at most one write is in flight. */
@@ -64,7 +66,7 @@ export class BatchAppender {
     const { nonce } = segment;
     const sequence = this.#sequence;
     builder.finish({ kind: "data", nonce, sequence, commitIndex }, this.#context.crc32);
-    await this.#write(segment, builder.bytes, bytes);
+    await this.#write(segment, builder.bytes, bytes, this.isAlone);
     const offset = segment.end;
     this.#advance(segment, bytes, "data");
     this.#commitIndex = commitIndex;
@@ -144,8 +146,12 @@ export class BatchAppender {
     this.#advance(segment, bytes, kind);
   }
 
-  #write(segment: Segment, source: Uint8Array, bytes: number): Promise<void> {
-    const write = (): Promise<void> => segment.file.write(source, 0, bytes, segment.end);
+  #write(segment: Segment, source: Uint8Array, bytes: number, mayBlock = false): Promise<void> {
+    const { file, end } = segment;
+    const write = (): Promise<void> =>
+      mayBlock && file.writeLone
+        ? file.writeLone(source, bytes, end, this)
+        : file.write(source, 0, bytes, end);
     return naming("writing", segment.path, write, overwriteDiskFullAdvice);
   }
 

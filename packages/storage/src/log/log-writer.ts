@@ -75,9 +75,10 @@ export class LogWriter {
     invariant(this.#listener !== undefined, "write before start");
     if (this.#state === "failed") return;
     if (this.#state === "closing") throw new EngineError("CLOSED", "the log is closed");
-    const { queue, context } = this.#parts;
+    const { queue, appender, context } = this.#parts;
     queue.push(write);
-    const sealAfterMs = write.isAlone === true ? context.loneSealAfterMs : context.sealAfterMs;
+    appender.isAlone = write.isAlone === true;
+    const sealAfterMs = appender.isAlone ? context.loneSealAfterMs : context.sealAfterMs;
     if (sealAfterMs < this.#sealAfterMs) {
       this.#sealTimer?.cancel();
       this.#sealTimer = undefined;

@@ -1,7 +1,14 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { thisPlatform } from "@d-engine/platform";
-import { descriptors, files, type Priority, refuseGarbledPath } from "@d-engine/platform/internal";
+import {
+  DiskSpeed,
+  descriptors,
+  files,
+  type Priority,
+  refuseGarbledPath,
+  writeLone,
+} from "@d-engine/platform/internal";
 import type {
   BlockingFile,
   FileHandle,
@@ -170,6 +177,10 @@ interface FileGuard {
   onClose(): void;
 }
 
+/** A larger batch comes from many callers, whose work can overlap with the write. */
+const loneBytesMax = 8 * 1024;
+const speeds = new WeakMap<object, DiskSpeed>();
+
 /** An open file. Its calls do not use the thread pool of Node.js (rule: own-threads). */
 export class NodeFileHandle implements FileHandle {
   #fd: number | undefined;
@@ -227,12 +238,32 @@ export class NodeFileHandle implements FileHandle {
     }
   }
 
-  async write(source: Uint8Array, start: number, end: number, position: number): Promise<void> {
+  write(source: Uint8Array, start: number, end: number, position: number): Promise<void> {
+    return this.#write(source, start, end, position, undefined);
+  }
+
+  /** @internal */
+  writeLone(source: Uint8Array, end: number, position: number, log: object): Promise<void> {
+    if (end > loneBytesMax || this.#syncAfterWrite) return this.write(source, 0, end, position);
+    if (!speeds.has(log)) speeds.set(log, new DiskSpeed());
+    return this.#write(source, 0, end, position, speeds.get(log));
+  }
+
+  async #write(
+    source: Uint8Array,
+    start: number,
+    end: number,
+    position: number,
+    speed: DiskSpeed | undefined,
+  ): Promise<void> {
     const fd = this.#enter();
     try {
       for (let from = start; from < end; ) {
         const rest = source.subarray(from, end);
-        const count = await descriptors.write(fd, rest, position + from - start, this.#priority);
+        const at = position + from - start;
+        const count = await (speed === undefined
+          ? descriptors.write(fd, rest, at, this.#priority)
+          : writeLone(fd, rest, at, speed));
         if (count === 0) throw noProgress();
         from += count;
       }
