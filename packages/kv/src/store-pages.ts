@@ -49,7 +49,9 @@ export class StorePages implements PagedState {
   }
 
   get changedBytesMax(): number {
-    return this.forest.changedBytesMax;
+    return this.pager.changedBytesMax(
+      this.#machine.disk()?.headroomBytes ?? Number.POSITIVE_INFINITY,
+    );
   }
 
   get freedBytes(): number {

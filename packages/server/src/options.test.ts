@@ -11,7 +11,7 @@ describe("resolveSettings", () => {
     expect(settings.foundWithout).toEqual([]);
     const { raft, limits, room, storage, watch, security, ports } = settings;
     const { unset, ...driver } = settings.driver;
-    expect(unset).toEqual(Object.keys({ ...driver, ...storage }));
+    expect(unset).toEqual(Object.keys({ ...driver, ...storage, ...room }));
     const store = { ...limits, ...room };
     const flat = { ...raft, ...driver, ...store, ...storage, ...watch, ...security, ...ports };
     const { address, nodeId, initialCluster, clusterToken, zone, ...others } = ENGINE_DEFAULTS;

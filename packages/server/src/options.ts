@@ -230,7 +230,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   if (problems.length > 0 || raft === undefined || limits === undefined || !id) {
     throw new EngineError("INVALID_REQUEST", `bad settings: ${[...new Set(problems)].join("; ")}`);
   }
-  const names = Object.keys({ ...driver, ...storage });
+  const names = Object.keys({ ...driver, ...storage, ...room });
   const unset = names.filter((name) => !given.some(([other]) => other === name));
   // Spares are also limited by size, and a log of small segments needs many of them.
   const spares = unset.includes("spareSegmentsMax") ? { spareSegmentsMax: 1_024 } : {};

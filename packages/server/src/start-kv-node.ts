@@ -44,7 +44,13 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { diskQuota, memoryQuota, pageSizes, spaceForWrites } from "./settings/store-quota.js";
+import {
+  defaultCacheBytes,
+  diskQuota,
+  memoryQuota,
+  pageSizes,
+  spaceForWrites,
+} from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { StoreSpace } from "./space/store-space.js";
 import {
@@ -275,7 +281,11 @@ async function assembleKvNode(
     realPath === undefined
       ? memoryQuota(settings.room)
       : diskQuota(settings.room, diskSpace, hooks.quotaBytes);
-  const store = new KvStateMachine({ ...settings.limits, room }, pageSizes(settings.room, room));
+  const cacheBytes = settings.driver.unset?.includes("cacheBytes")
+    ? defaultCacheBytes()
+    : settings.room.cacheBytes;
+  const sizes = pageSizes({ ...settings.room, cacheBytes }, room);
+  const store = new KvStateMachine({ ...settings.limits, room }, sizes);
   store.appliesInParts = true;
   const stamps = kvStamps(store);
   const isAuthEnabled = (): boolean => store.auth.enabled;

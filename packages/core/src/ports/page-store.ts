@@ -94,6 +94,8 @@ export interface PagedState extends ChangedPages {
     | {
         readonly reserveBytes: number;
         readonly isFull: boolean;
+        /** The free space above the reserve. */
+        readonly headroomBytes?: number;
         /** Measures the space that the reserve is a part of. Blocks that only root may use are not. */
         freeBytes?(): number | undefined;
       }

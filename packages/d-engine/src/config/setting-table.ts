@@ -153,7 +153,9 @@ export const SECTIONS = {
     storeBytesMax:
       "maximum size of the store, at which writes that add data fail with DISK_FULL. In a " +
       "cluster, the lowest value of any member applies. With 0, only the disk limits the store",
-    cacheBytes: "memory for cached pages and values",
+    cacheBytes:
+      "memory for cached pages and values. If not set, it is 1/32 of the machine's or " +
+      "container's memory, from 32 MiB to 256 MiB",
     txnOperationsMax:
       "maximum number of operations (both branches combined), and of comparisons, in a transaction",
     leasesMax: "maximum number of leases",

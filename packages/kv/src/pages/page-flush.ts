@@ -44,7 +44,9 @@ export class TreeFlush implements PageFlush {
     this.#file = file;
     this.#crc32 = source.crc32;
     this.#onCommit = onCommit;
-    this.#buffer = new Uint8Array(Math.min(sizes.pageBytes * pagesPerPiece, space.changedBytes));
+    const evenPages = Math.floor(space.changedBytes / sizes.pageBytes / piecesPerFlush);
+    const pages = Math.min(pagesPerPiece.max, Math.max(pagesPerPiece.min, evenPages));
+    this.#buffer = new Uint8Array(Math.min(sizes.pageBytes * pages, space.changedBytes));
     this.#pieces = this.#writeAll(trees);
   }
 
@@ -184,4 +186,6 @@ function settle(page: Page): void {
 const MAGIC = Uint8Array.of(0x44, 0x45, 0x50, 0x41, 0x47, 0x45, 0x53, 0x32);
 
 /** A piece of 512 KiB takes under a millisecond to encode. */
-const pagesPerPiece = 128;
+const pagesPerPiece = { min: 128, max: 512 };
+/** Writes continue between pieces and lengthen the replay, so a larger flush has larger pieces. */
+const piecesPerFlush = 64;

@@ -10,7 +10,7 @@ import { Cached, Frames, PageCache } from "./page-cache.js";
 export interface PageSizes {
   /** The memory for stored pages and values. */
   readonly cacheBytes: number;
-  /** The memory for changed pages, and so the usual size of a file. At most `cacheBytes`. */
+  /** The memory for changed pages, and so the usual size of a file. At most `cacheBytes`. A large cache may raise it. */
   readonly changedBytesMax: number;
   /** The size above which a page is split. */
   readonly pageBytes: number;
@@ -57,7 +57,17 @@ export class Pager {
   attach(source: PageSource): void {
     this.source = source;
     // A flush moves this much from the changed pages to the cache, which then evicts as much.
-    this.frames.freeMax = this.sizes.changedBytesMax / this.sizes.pageBytes;
+    this.frames.freeMax = this.changedBytesMax(Number.POSITIVE_INFINITY) / this.sizes.pageBytes;
+  }
+
+  /**
+   * Returns the limit on changed pages for a disk with this much space above its reserve. They get half
+   * of what the cache has above 32 MiB, because more writes then share each page of a checkpoint.
+   */
+  changedBytesMax(headroomBytes: number): number {
+    const { cacheBytes, changedBytesMax } = this.sizes;
+    const wanted = changedBytesMax + (cacheBytes - PAGE_SIZES.cacheBytes) / 2;
+    return Math.max(changedBytesMax, Math.min(wanted, headroomBytes / filesPerHeadroom));
   }
 
   /** Returns the page, loaded. This may unload any other stored page. */
@@ -185,6 +195,8 @@ class CachedValue extends Cached {
   }
 }
 
+/** Once the store has filled the headroom, its reserve holds five files of this part (rule: disk-reserve). */
+const filesPerHeadroom = 32;
 const valueOverheadBytes = 400;
 /** A value is cached only if this many would fit. */
 const valuePart = 8;

@@ -11,7 +11,9 @@ export function withSystemRecords(
     get changedBytes() {
       return inner.changedBytes;
     },
-    changedBytesMax: inner.changedBytesMax,
+    get changedBytesMax() {
+      return inner.changedBytesMax;
+    },
     get freedBytes() {
       return inner.freedBytes;
     },

@@ -3,9 +3,31 @@ import { describe, expect, it } from "vitest";
 import { DiskSpace } from "../observability/disk-space.js";
 import { resolveSettings } from "../options.js";
 import { memoryLimits } from "./memory-limits.js";
-import { diskQuota, memoryQuota, QUOTA_DEFAULTS, quotaFor, spaceForWrites } from "./store-quota.js";
+import {
+  defaultCacheBytes,
+  diskQuota,
+  memoryQuota,
+  QUOTA_DEFAULTS,
+  quotaFor,
+  spaceForWrites,
+} from "./store-quota.js";
 
 const MIB = 2 ** 20;
+
+it.each([
+  { machine: 256, old: 128, cache: 32 },
+  { machine: 1_024, old: 512, cache: 32 },
+  { machine: 4_096, old: 2_048, cache: 128 },
+  { machine: 64_000, old: 4_096, cache: 256 },
+  { machine: 64_000, old: 64, cache: 32 },
+])(
+  "caches $cache MiB with $machine MiB of memory and a heap of $old MiB",
+  ({ machine, old, cache }) => {
+    expect(
+      defaultCacheBytes({ machineBytes: machine * MIB, oldBytes: old * MIB, youngBytes: 0 }),
+    ).toBe(cache * MIB);
+  },
+);
 
 describe("the quota of a store in memory", () => {
   it.each([

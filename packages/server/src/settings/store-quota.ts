@@ -13,8 +13,8 @@ export interface RoomSettings {
   readonly storeBytesMax: number;
   /**
    * Memory for cached pages and values, in bytes; at least 1 MiB. Reads and writes are fastest while
-   * the keys in use fit.
-   * @defaultValue 33554432 (32 MiB)
+   * the keys in use fit. The cache fills only as needed.
+   * @defaultValue 1/32 of the machine's or container's memory, from 32 MiB to 256 MiB
    */
   readonly cacheBytes: number;
 }
@@ -25,6 +25,14 @@ export const QUOTA_DEFAULTS: RoomSettings = Object.freeze({
   storeBytesMax: 0,
   cacheBytes: 32 * MIB,
 });
+
+/** Returns the cache size if `cacheBytes` is not set. A small heap limits it too, because each page has objects there. */
+export function defaultCacheBytes(
+  { machineBytes, oldBytes }: MemoryLimits = memoryLimits(),
+): number {
+  const mebibytes = Math.floor(Math.min(machineBytes / 32, oldBytes / 8) / MIB);
+  return Math.min(256, Math.max(32, mebibytes)) * MIB;
+}
 
 export const QUOTA_RULES: SettingRules<RoomSettings> = {
   storeBytesMax: integer(0, 2 ** 50),

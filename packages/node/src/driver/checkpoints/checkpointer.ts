@@ -35,8 +35,8 @@ const changedLimits = { flushing: 1.5, refusing: 4, failing: 8 };
 const idleEntriesMax = 100;
 /** An idle or stopping node takes a checkpoint if that saves its next start this much time. */
 const idleReplayMs = 40;
-/** An idle node also takes one if this share of `changedBytesMax` has changed or been freed. */
-const idleChangedShare = 1 / 16;
+/** An idle node also takes one if this share of `changedBytesMax` has changed or been freed, or this many bytes. */
+const idleChanged = { share: 1 / 16, bytes: 2 * 2 ** 20 };
 const idleEveryMs = 10_000;
 
 /**
@@ -83,16 +83,21 @@ export class Checkpointer {
 
   /** Whether applying must wait, so that changed pages stay bounded and can be written. */
   get holdsApply(): boolean {
-    const { state, isWithinEntry } = this.#setup;
-    const share = state.changedBytes / state.changedBytesMax;
-    if (this.#failure !== undefined) return share >= changedLimits.failing && !this.#keepsInMemory;
+    const { isWithinEntry } = this.#setup;
+    if (this.#failure !== undefined)
+      return this.#changedShare >= changedLimits.failing && !this.#keepsInMemory;
     const pressure = this.#pressure;
     const needsSpace = pressure.awaitsUnusedFiles || (pressure.isTight && this.#task !== undefined);
     // Only a checkpoint frees files, and it needs the end of the entry.
     if (needsSpace && !isWithinEntry()) return true;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.
-    return share >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
+    return this.#changedShare >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
+  }
+
+  get #changedShare(): number {
+    const { state } = this.#setup;
+    return state.changedBytes / state.changedBytesMax;
   }
 
   /** The reason for rejecting writes while the changed pages cannot be written. */
@@ -251,8 +256,9 @@ export class Checkpointer {
   #checkIdle(): void {
     const { state, pages, budget, clock } = this.#setup;
     if (clock.nowMs() < this.#idleDueMs) return;
-    const changed = (state.changedBytes + state.freedBytes) / state.changedBytesMax;
-    const freesSpace = changed >= idleChangedShare && pages.newest !== undefined;
+    const dueBytes = Math.min(idleChanged.bytes, idleChanged.share * state.changedBytesMax);
+    const freesSpace =
+      state.changedBytes + state.freedBytes >= dueBytes && pages.newest !== undefined;
     if (!freesSpace && budget.replayMs < idleReplayMs) return;
     this.#idleDueMs = clock.nowMs() + idleEveryMs;
     this.#isWanted = true;

@@ -9,7 +9,7 @@ export interface LogBudgetSetup {
   readonly log: Pick<LogStore, "bytesAfter" | "preallocatedBytes">;
   readonly snapshots: Pick<SnapshotStore, "newest">;
   readonly stateMachine: Pick<StateMachine, "snapshotRecords"> & {
-    readonly paged?: Pick<PagedState, "counts"> | undefined;
+    readonly paged?: Pick<PagedState, "counts" | "changedBytesMax"> | undefined;
   };
   readonly pages?: Pick<PageStore, "isConverted" | "newest"> | undefined;
   readonly configuration: Pick<AppliedConfiguration, "current">;
@@ -121,7 +121,7 @@ export class LogBudget {
     const mayBeDue =
       this.logBytes >= Math.min(snapshotLogBytes, loneLogBytes) ||
       since.entries >= snapshotEntries ||
-      since.replayMs >= checkpointReplayMs;
+      since.replayMs >= checkpointReplayMs.min;
     return mayBeDue && this.excess >= 1;
   }
 
@@ -140,7 +140,7 @@ export class LogBudget {
       Math.min(bytes / this.#thresholdBytes, bySize),
       this.#unset.has("snapshotEntries") ? Math.min(byEntries, bySize) : byEntries,
       this.isPaged
-        ? since.replayMs / checkpointReplayMs
+        ? since.replayMs / this.#replayMsMax
         : since.excess(Math.max(0, this.#records - this.#coveredRecords), large),
     );
   }
@@ -211,6 +211,12 @@ export class LogBudget {
     return this.#newestBytes + bytes * Math.min(1, (records - covered) / Math.max(1, entries));
   }
 
+  get #replayMsMax(): number {
+    const { min, max, perByte } = checkpointReplayMs;
+    const changedBytesMax = this.#setup.stateMachine.paged?.changedBytesMax ?? 0;
+    return Math.min(max, Math.max(min, changedBytesMax * perByte));
+  }
+
   get #thresholdBytes(): number {
     const { snapshotLogBytes } = this.#setup.options;
     return this.#isLoneDefault("snapshotLogBytes") ? loneLogBytes : snapshotLogBytes;
@@ -240,8 +246,12 @@ const smallSnapshotBytes = 16 * 2 ** 20;
  * small values, its directory stays below 64 MB.
  */
 const loneLogBytes = 20 * 2 ** 20;
-/** A checkpoint is due at this replay time. A start's code is cold, and takes about twice as long. */
-const checkpointReplayMs = 150;
+/**
+ * A checkpoint is due at this replay time, which follows the limit on changed pages. A start's code is
+ * cold and takes about twice as long, and the log grows during the checkpoint. The maximum keeps the
+ * sum within a second.
+ */
+const checkpointReplayMs = { min: 150, max: 360, perByte: 150 / (32 * 2 ** 20) };
 
 /** Keeps the total, including the log itself and its framing, below 2.5 bytes per byte stored. */
 const overheadMax = 1.45;
