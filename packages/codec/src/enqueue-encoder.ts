@@ -1,4 +1,5 @@
 import { putVarint } from "./direct-fields.js";
+import { copyUnits } from "./key-string.js";
 import type { Slab } from "./slab.js";
 import { varintSize } from "./wire-type.js";
 import { kvCommandTag } from "./write-tags.js";
@@ -62,6 +63,6 @@ function prependField(end: number, tag: number, value: number): number {
 function prependText(end: number, tag: number, text: string): number {
   const bytes = scratch;
   const from = end - text.length;
-  for (let at = 0; at < text.length; at++) bytes[from + at] = text.charCodeAt(at);
+  copyUnits(text, text.length, bytes, from);
   return prependField(from, tag, text.length);
 }

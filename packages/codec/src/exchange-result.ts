@@ -9,6 +9,7 @@ import {
   writeFlag,
   writeHeader,
 } from "./fields.js";
+import { copyUnits } from "./key-string.js";
 import type { Reader } from "./reader.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
@@ -46,7 +47,8 @@ function takenSize({ key, value, values }: TakenEntry): number {
 function writeText(writer: Writer, tag: number, text: string): void {
   if (text === "") return;
   writeHeader(writer, tag, text.length);
-  for (let at = 0; at < text.length; at++) writer.bytes[writer.position++] = text.charCodeAt(at);
+  copyUnits(text, text.length, writer.bytes, writer.position);
+  writer.position += text.length;
 }
 
 /** A field that occurs twice continues `first`, as in any protobuf message. */

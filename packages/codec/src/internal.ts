@@ -17,6 +17,7 @@ export {
   type TakenEntry,
 } from "./exchange.js";
 export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
+export { copyUnits } from "./key-string.js";
 export { keepCommandResult } from "./kv-result-encoder.js";
 export {
   LOCAL_FLAG,

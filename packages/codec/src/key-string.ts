@@ -70,3 +70,20 @@ export function stringToKey(text: string): Uint8Array {
   invariant(bits <= 0xff, "a key string has one byte per character");
   return key;
 }
+
+/**
+ * Copies the first `length` code units of `text` to `target` at `at`.
+ *
+ * Keys come as slices, concatenations and flat strings. With that many kinds, V8 would look up
+ * `text.charCodeAt` again for every unit, and the loop would take two to three times as long.
+ */
+export function copyUnits(
+  text: string,
+  length: number,
+  target: Uint8Array | Uint16Array,
+  at: number,
+): void {
+  for (let i = 0, end = length | 0; i < end; i++) target[at + i] = charCodeAt.call(text, i);
+}
+
+const { charCodeAt } = String.prototype;

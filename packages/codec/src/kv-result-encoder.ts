@@ -7,6 +7,7 @@ import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
 import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
+import { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -18,7 +19,18 @@ export function encodeCommandResult(result: CommandResult | ExchangeResult): Uin
   const ready =
     keptEncodings.get(result) ?? (result.kind === "txn" ? encodeEnqueueResult(result) : undefined);
   if (ready !== undefined) return ready;
-  const writer = new Writer(new Uint8Array(resultSize(result)));
+  const size = resultSize(result);
+  return writeResult(
+    result.kind === "exchange" ? responses.take(size) : new Uint8Array(size),
+    result,
+  );
+}
+
+/** The result of an exchange is dropped once it has been sent, so it can share its buffer. */
+const responses = new Slab();
+
+function writeResult(bytes: Uint8Array, result: CommandResult | ExchangeResult): Uint8Array {
+  const writer = new Writer(bytes);
   switch (result.kind) {
     case "txn":
       writeTxnResult(writer, 0x0a, result);
@@ -46,6 +58,8 @@ export function encodeCommandResult(result: CommandResult | ExchangeResult): Uin
  * stores them, and the response needs them too. Neither the result nor the bytes may change.
  */
 export function keepCommandResult(result: CommandResult | ExchangeResult): Uint8Array {
+  // A session keeps only a part of the result of an exchange.
+  if (result.kind === "exchange") return writeResult(new Uint8Array(resultSize(result)), result);
   const encoded = encodeCommandResult(result);
   keptEncodings.set(result, encoded);
   return encoded;

@@ -50,6 +50,9 @@ export function shortSpan<Span extends KeySpan>(span: Span): Span {
 
 const boundBytesMax = KV_LIMIT_BOUNDS.keyBytesMax[1] + 1;
 
+/** The prefix of all keys that locks, jobs and other recipes write. */
+export const RECIPES_ROOT = "_coordination/";
+
 export const aboveEveryByte = "\u0100";
 export const lowestByte = "\u0000";
 

@@ -89,8 +89,8 @@ export const pageMutations: readonly Mutation[] = [
     name: "separator-too-short",
     breaks: "a separator lies after all keys of the page before it",
     file: `${pages}/tree.ts`,
-    find: "keyFrom + shared + 1",
-    replace: "keyFrom + shared",
+    find: "return shared + 1",
+    replace: "return shared",
     tests,
   },
   {

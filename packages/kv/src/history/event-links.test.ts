@@ -73,6 +73,14 @@ describe("an event that creates a key in order", () => {
     expect(paged.disk.bytes / (2_000 * 200)).toBeLessThan(1.5);
   });
 
+  it("has no link if the key belongs to a job", () => {
+    const paged = new PagedMachine({});
+    for (let at = 0; at < 100; at++)
+      applyNext(paged.machine, put(`_coordination/jobs/q/${name(at)}`, "v".repeat(900)));
+    paged.checkpoint();
+    expect(paged.disk.bytes / (100 * 900)).toBeGreaterThan(2);
+  });
+
   it("keeps its value through later changes, in the store and in every view", () => {
     fc.assert(
       fc.property(fc.noShrink(fc.nat()), (seed) => {
@@ -84,6 +92,7 @@ describe("an event that creates a key in order", () => {
           const made = run.write(draw);
           const latest = paged.store.history.latest();
           expect([...latest].map(seen)).toEqual(made);
+          expect(made.map((_, at) => latest.key(at))).toEqual(made.map(({ key }) => key));
           expect(made.map((_, at) => latest.valueBytes!(at))).toEqual(
             made.map(({ value = "", previous = "" }) => value.length + previous.length),
           );

@@ -3,6 +3,7 @@ import { numberKey } from "../pages/bytes.js";
 import type { Forest } from "../pages/forest.js";
 import type { SearchKey } from "../pages/search-key.js";
 import type { Tree } from "../pages/tree.js";
+import { RECIPES_ROOT } from "../prefix-range.js";
 import type { RecordParts } from "../records/record-parts.js";
 import { appendEvent, EventCell, type EventTrees, type NewEvent } from "./event-cell.js";
 import { type EventVisitor, eventBytes, type KvEvent } from "./kv-event.js";
@@ -31,6 +32,8 @@ export class EventLog implements EventTrees {
     isLink: false,
   };
   #lastKey = "";
+  /** The first keys of the latest revision, which watches would otherwise decode again. */
+  #latestKeys: string[] = [];
   /** The number of the latest changes in a row that could have had a link. */
   #run = 0;
   /** No later revision has a link. */
@@ -88,10 +91,16 @@ export class EventLog implements EventTrees {
     const isSorted = revision !== last.revision || (last.isSorted && key > this.#lastKey);
     this.#run = record !== undefined && mayBeLinked(record) ? this.#run + 1 : 0;
     // A key in a random place costs a page anyway, and its link would cost a read.
-    const isLink = isSorted && this.#run >= linkedRunMin && this.records.followsLastInsert;
+    const isLink =
+      isSorted &&
+      this.#run >= linkedRunMin &&
+      this.records.followsLastInsert &&
+      !key.startsWith(RECIPES_ROOT);
     if (isLink) this.#linkedRevision = revision;
     this.#lastKey = key;
     this.#begin(revision, isSorted, isLink);
+    if (last.index === this.#latestKeys.length && last.index < latestKeysMax)
+      this.#latestKeys.push(key);
     this.#append(this.records.key, record, previous);
   }
 
@@ -124,6 +133,7 @@ export class EventLog implements EventTrees {
     const last = this.#last;
     invariant(revision >= last.revision, "events are added out of order");
     last.index = revision === last.revision ? last.index + 1 : 0;
+    if (last.index === 0) this.#latestKeys = [];
     last.revision = revision;
     last.isSorted = isSorted;
     last.isLink = isLink;
@@ -172,6 +182,7 @@ export class EventLog implements EventTrees {
       revision,
       this.dropped + this.events.size - index - 1,
       index + 1,
+      this.#latestKeys,
     );
   }
 
@@ -252,8 +263,11 @@ export function mayBeLinked({ version, from, to }: RecordParts): boolean {
  */
 const linkedBytesMin = 32;
 
-/** Only a bulk load gets links. Jobs and locks are replaced soon, and would pay for the search. */
+/** Only a bulk load gets links. Jobs and locks get none, because they are replaced soon and would pay for the search. */
 const linkedRunMin = 8;
+
+/** Enough for the jobs of a usual exchange. */
+const latestKeysMax = 1_024;
 
 /** Called with the key and revision of each put. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;

@@ -36,14 +36,22 @@ export class StoredRevision implements RevisionEvents {
   readonly length: number;
   readonly #log: LiveEvents;
   readonly #first: number;
+  readonly #keys: readonly string[];
   #frozen: HeldEvents | undefined;
   /** The cursor of the last read, its index, and the version of the live tree at that time. */
   #cursor: Cursor | undefined;
   #at = 0;
   #version = 0;
 
-  /** `first` is the ordinal of the revision's first event. */
-  constructor(log: LiveEvents, revision: number, first: number, length: number) {
+  /** `first` is the ordinal of the revision's first event. `keys` are those of its first events. */
+  constructor(
+    log: LiveEvents,
+    revision: number,
+    first: number,
+    length: number,
+    keys: readonly string[] = [],
+  ) {
+    this.#keys = keys;
     this.#log = log;
     this.revision = revision;
     this.#first = first;
@@ -51,7 +59,7 @@ export class StoredRevision implements RevisionEvents {
   }
 
   key(at: number): string {
-    return this.#open(at).key;
+    return at < this.#keys.length ? this.#keys[at]! : this.#open(at).key;
   }
 
   event(at: number): KvEvent {

@@ -22,7 +22,7 @@ export class Cell {
   open(bytes: Uint8Array, offset: number): this {
     this.bytes = bytes;
     this.at = offset;
-    const keyBytes = this.varint();
+    const keyBytes = bytes[offset]! < 0x80 ? bytes[this.at++]! : this.varint();
     this.keyFrom = this.at;
     this.at += keyBytes;
     this.keyTo = this.at;

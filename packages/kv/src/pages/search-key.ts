@@ -1,3 +1,5 @@
+import { copyUnits } from "@d-engine/codec/internal";
+
 /**
  * A key that is being searched for, and what the search has learned. Its units are copied to an
  * array, which is several times faster to compare than a string. A range's upper bound may hold a
@@ -15,8 +17,7 @@ export class SearchKey {
 
   set(key: string): this {
     const length = Math.min(key.length, unitsMax);
-    const units = this.resize(length);
-    for (let i = 0; i < length; i++) units[i] = key.charCodeAt(i);
+    copyUnits(key, length, this.resize(length), 0);
     return this;
   }
 

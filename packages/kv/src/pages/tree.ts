@@ -27,6 +27,7 @@ export class Tree extends TreeReader {
 
   #exists = false;
   #isInOrder = false;
+  #hasNewLeaf = false;
   readonly #pageBytes: number;
 
   constructor(space: PageSpace) {
@@ -84,10 +85,12 @@ export class Tree extends TreeReader {
 
   /** Creates or replaces the cell at the cursor. Returns the offset of its payload in the leaf. */
   reserve(payloadBytes: number, largeValues: number): number {
-    const leaf = this.own();
-    const { key } = this;
-    const index = this.cursor.indexes[0]!;
+    let leaf = this.own();
+    const { key, cursor } = this;
     const bytes = cellBytes(key.length, payloadBytes, largeValues);
+    this.#hasNewLeaf = leaf.end + bytes > this.#pageBytes && this.#isAppending;
+    if (this.#hasNewLeaf) leaf = this.#startLeaf(bytes);
+    const index = cursor.indexes[0]!;
     const freed = this.#exists ? leaf.offsetOf(index + 1) - leaf.offsets[index]! : 0;
     this.#fit(leaf, bytes - freed);
     let at: number;
@@ -106,7 +109,32 @@ export class Tree extends TreeReader {
 
   /** Ends a write, and splits the pages that it has overfilled. */
   finish(): void {
-    this.#splitFrom(0);
+    if (this.#hasNewLeaf) this.#splitFrom(1);
+    else if (this.cursor.pages[0]!.end > this.#pageBytes) this.#splitFrom(0);
+  }
+
+  /** Whether the cursor continues a run of inserts at the end of a leaf that has a parent. */
+  get #isAppending(): boolean {
+    const { pages, indexes, top } = this.cursor;
+    return top > 0 && indexes[0] === pages[0]!.count && this.followsLastInsert;
+  }
+
+  /** Moves the cursor to a new leaf after its own. A split would copy the full leaf twice. */
+  #startLeaf(bytes: number): Page {
+    const { pages, indexes } = this.cursor;
+    const [full, parent] = [pages[0]!, pages[1]!];
+    const { units } = this.key;
+    const separator = new Uint8Array(separatorLength(full, full.count - 1, units, 0));
+    for (let at = 0; at < separator.length; at++) separator[at] = units[at]!;
+    const leaf = this.space.newPage(0, 1 + bytes);
+    this.#fit(parent, cellBytes(separator.length, POINTER_BYTES, 0));
+    parent.inserted = ++indexes[1]!;
+    parent.insertChild(parent.inserted, separator, leaf);
+    full.inserted = -2;
+    leaf.inserted = -1;
+    pages[0] = leaf;
+    indexes[0] = 0;
+    return leaf;
   }
 
   /** Adds a stored leaf without reading it. `from` lies above all other keys, but not above its own. */
@@ -307,14 +335,18 @@ export class Tree extends TreeReader {
 }
 
 /** Returns a view of a key that separates the cells from `cut` on: the shortest one for a leaf. */
-function separatorOf({ bytes, offsets, level }: Page, cut: number): Uint8Array {
-  const { keyFrom, keyTo } = cell.open(bytes, offsets[cut]!);
-  if (level > 0) return bytes.subarray(keyFrom, keyTo);
-  const before = cell.open(bytes, offsets[cut - 1]!);
-  const sharedMax = before.keyTo - before.keyFrom;
+function separatorOf(page: Page, cut: number): Uint8Array {
+  const { bytes, keyFrom, keyTo } = cell.open(page.bytes, page.offsets[cut]!);
+  if (page.level > 0) return bytes.subarray(keyFrom, keyTo);
+  return bytes.subarray(keyFrom, keyFrom + separatorLength(page, cut - 1, bytes, keyFrom));
+}
+
+/** Returns how much of a key, which begins at `from`, is needed to sort after the cell at `index`. */
+function separatorLength(leaf: Page, index: number, key: ArrayLike<number>, from: number): number {
+  const { bytes, keyFrom, keyTo } = cell.open(leaf.bytes, leaf.offsets[index]!);
   let shared = 0;
-  while (shared < sharedMax && bytes[before.keyFrom + shared] === bytes[keyFrom + shared]) shared++;
-  return bytes.subarray(keyFrom, keyFrom + shared + 1);
+  while (keyFrom + shared < keyTo && bytes[keyFrom + shared] === key[from + shared]) shared++;
+  return shared + 1;
 }
 
 const cell = new Cell();

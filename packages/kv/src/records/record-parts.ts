@@ -33,9 +33,10 @@ export class RecordParts implements RecordNumbers {
   }
 
   get encodedBytes(): number {
-    const { modRevision } = this;
+    const { modRevision, version, lease } = this;
     const revisions = varintSize(modRevision) + varintSize(modRevision - this.createRevision);
-    return revisions + varintSize(this.version) + varintSize(this.lease) + this.to - this.from;
+    const others = version + lease < 0x80 ? 2 : varintSize(version) + varintSize(lease);
+    return revisions + others + this.to - this.from;
   }
 
   /** Reads up to the offset `to` of a cell. `large` is the value if the cell does not hold it. */

@@ -17,6 +17,8 @@ export interface VisitedRecords {
 export interface RecordReader extends VisitedRecords {
   /** Counts the records in `range`. */
   count(range: KeyRange): number;
+  /** Returns the mod revision of a key, or 0 if it is missing. Cheaper than `get`. @internal */
+  modRevision?(key: string): number;
 }
 
 /** Records with a known total count. */

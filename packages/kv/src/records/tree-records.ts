@@ -28,6 +28,11 @@ export class TreeRecords implements IndexedRecords {
     return this.parts(key)?.value(this.#tree.pager, false);
   }
 
+  modRevision(key: string): number {
+    // It is the first field of a record.
+    return this.#tree.find(key)?.varint() ?? 0;
+  }
+
   /** Like `get`, without copying the value. The result is valid until any tree is used again. */
   parts(key: string): RecordParts | undefined {
     const tree = this.#tree;

@@ -1,4 +1,10 @@
-import { aboveEveryByte, type KeyRange, lowestByte, prefixRange } from "../prefix-range.js";
+import {
+  aboveEveryByte,
+  type KeyRange,
+  lowestByte,
+  prefixRange,
+  RECIPES_ROOT,
+} from "../prefix-range.js";
 import { valueBytes } from "../records/record.js";
 import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 import { shownKey } from "../shown-key.js";
@@ -15,8 +21,7 @@ const shownMax = 3;
  * first byte. A recipe's keys are sampled by the segment after that, because their sizes differ.
  */
 const groupPattern = /^(_coordination\/[^/]*\/[^/]*\/)(?:[^/]*\/)?|^[^/:]{0,64}[/:]/;
-const recipesRoot = "_coordination/";
-const bullmqRoot = `${recipesRoot}bullmq/`;
+const bullmqRoot = `${RECIPES_ROOT}bullmq/`;
 
 /**
  * Names the key prefixes that hold the most data, for an error message. Sizes are estimated from the
@@ -29,7 +34,7 @@ export function describeLargestPrefixes(records: RecordReader): string {
   for (let groups = 0; key !== undefined && groups < groupsMax; groups++) {
     const [group = key.charAt(0), shown = group] = groupPattern.exec(key) ?? [];
     // A key such as `_coordination/bullmq/a/meta` lies between the groups of its recipe.
-    const isLeaf = shown.startsWith(recipesRoot) && group === shown;
+    const isLeaf = shown.startsWith(RECIPES_ROOT) && group === shown;
     const range = isLeaf ? { from: key, to: key + lowestByte } : restOf(group, key);
     const samples = Math.max(samplesPerGroup.min, Math.min(samplesPerGroup.max, samplesLeft / 8));
     const { bytes, sampled } = estimate(records, range, samples);
@@ -49,7 +54,7 @@ export function describeLargestPrefixes(records: RecordReader): string {
 
 /** Keys that share only their first byte must not hide the recipes' keys, which start with `_`. */
 function restOf(group: string, key: string): KeyRange {
-  const to = group === "_" && key < recipesRoot ? recipesRoot : prefixRange(group).to;
+  const to = group === "_" && key < RECIPES_ROOT ? RECIPES_ROOT : prefixRange(group).to;
   return { from: key, to };
 }
 

@@ -116,7 +116,7 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
   }
 
   #watchesOf(key: string): T | Set<T> | undefined {
-    return this.#keys.mayHave(key) ? this.#byKey.get(key) : undefined;
+    return this.#byKey.size > 0 && this.#keys.mayHave(key) ? this.#byKey.get(key) : undefined;
   }
 
   [Symbol.iterator](): IterableIterator<T> {
