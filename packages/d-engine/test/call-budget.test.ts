@@ -8,13 +8,14 @@ import { ended } from "./shared-processes.js";
 /**
  * The most calls of our own functions that one operation of a guest may cost. Applications rarely
  * run this code often enough for V8 to optimize it, so its time follows this number. The processes'
- * clocks and timers are stopped, so the number does not depend on the machine's load.
+ * clocks and timers are stopped, so the number does not depend on the machine's load. The host
+ * makes about 20 calls more if its disk is too slow for blocking writes.
  */
 const budgets = [
-  { operation: "get", guest: 105, host: 130 },
-  { operation: "put", guest: 140, host: 880 },
-  { operation: "lock", guest: 400, host: 1_500 },
-  { operation: "job", guest: 530, host: 2_500 },
+  { operation: "get", guest: 100, host: 130 },
+  { operation: "put", guest: 135, host: 875 },
+  { operation: "lock", guest: 385, host: 1_410 },
+  { operation: "job", guest: 525, host: 2_200 },
 ] as const;
 
 /** About one round of jobs in four makes 20 calls more per job. */

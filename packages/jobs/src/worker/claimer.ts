@@ -13,7 +13,7 @@ import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type Claimed, claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
 import { type Claim, claimOf, type EndedAttempt } from "./claims.js";
-import { exchangeOf, takeOf } from "./queue-exchange.js";
+import { exchangeOf, TrimPace, takeOf } from "./queue-exchange.js";
 import type { ReservePolicy } from "./reserve-policy.js";
 import { type Permits, StartWindow } from "./start-window.js";
 import type { SuspectRamp } from "./suspect-ramp.js";
@@ -52,6 +52,7 @@ export class Claimer {
   readonly #reserve: ReservePolicy;
   readonly #suspects: SuspectRamp;
   readonly #startWindow = new StartWindow();
+  readonly #trims = new TrimPace();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
   #revision = 0;
@@ -181,7 +182,13 @@ export class Claimer {
     const wakes = leavesSlots && this.config.concurrency !== null;
     const basis = { config: this.config, revision: this.#revision };
     const { revision, detail } = await send(
-      exchangeOf(store, basis, membership, { ended, take, wakes, waitMs }),
+      exchangeOf(store, basis, membership, {
+        ended,
+        take,
+        wakes,
+        waitMs,
+        trimmed: this.#trims.due(ended),
+      }),
     );
     const { applied: recorded, isTrimBehind, taken, stop, timeMs: startedAt } = detail;
     this.#revision = Math.max(this.#revision, revision);

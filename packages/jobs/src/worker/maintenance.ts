@@ -115,7 +115,7 @@ export class Maintenance {
     else this.trimSoon();
   }
 
-  /** Notes an exchange that has finished jobs, and has trimmed all but the newest by their number. */
+  /** Notes an exchange that has finished jobs. Exchanges trim by number, and leave only a few jobs too many. */
   onExchanged(isTrimBehind: boolean): void {
     this.#finished = 0;
     this.onFinished(isTrimBehind ? trimEvery.jobs : 1);

@@ -24,6 +24,33 @@ const readyTwin = twinOf(keys.ready);
 /** An exchange keeps at least this many finished jobs, so that `result` has a moment to read them. */
 const keptMin = 200;
 
+type FinishedState = "completed" | "failed";
+
+/** Decides which exchanges trim. A trim counts and searches its index, which several jobs can share. */
+export class TrimPace {
+  readonly #untrimmed = { completed: 0, failed: 0 };
+
+  /** Counts the attempts of an exchange, and returns the states that it must trim. */
+  due(ended: readonly EndedAttempt[]): FinishedState[] {
+    const untrimmed = this.#untrimmed;
+    for (const { outcome, claim } of ended)
+      untrimmed[outcome!.kind === "completed" ? "completed" : "failed"] +=
+        1 + Math.floor(claim.job.claim.entry.bytes / bytesPerJob);
+    const states: FinishedState[] = [];
+    for (const state of finishedStates) {
+      if (untrimmed[state] < jobsPerTrim) continue;
+      untrimmed[state] = 0;
+      states.push(state);
+    }
+    return states;
+  }
+}
+
+const finishedStates = ["completed", "failed"] as const;
+const jobsPerTrim = 16;
+/** A larger job counts as several, because one trim removes at most 512 KiB. */
+const bytesPerJob = 4_096;
+
 /** Builds the exchange that ends attempts and then claims jobs. `wakes` wakes the other workers. */
 export function exchangeOf(
   store: QueueStore,
@@ -33,6 +60,7 @@ export function exchangeOf(
     ended: readonly EndedAttempt[];
     take: ExchangeTake | undefined;
     wakes: boolean;
+    trimmed: readonly FinishedState[];
     waitMs: number;
   },
 ): Exchange {
@@ -40,7 +68,6 @@ export function exchangeOf(
   const changes: ExchangeChange<string>[] = [];
   // Several jobs may write these, and an exchange writes a key only once.
   const signals = new Set(parts.wakes ? [keys.wake] : []);
-  const finished = new Set<"completed" | "failed">();
   for (const { claim, outcome } of ended) {
     const change = new QueueChange(store, basis);
     change.end(claim.job, outcome!);
@@ -54,12 +81,11 @@ export function exchangeOf(
     }
     const conditions = [unchanged(keys.active(claim.job.id), claim.job.claim.token)];
     changes.push({ conditions, writes, hasRevision: false });
-    finished.add(outcome!.kind === "completed" ? "completed" : "failed");
   }
   for (const key of signals)
     changes.push({ conditions: [], writes: [{ key, value: "", ttlMs: 0 }], hasRevision: false });
   const trims: ExchangeTrim[] = [];
-  for (const state of finished) {
+  for (const state of parts.trimmed) {
     const keep = Math.max(keptMin, basis.config.keep[state].count);
     trims.push({ index: keys.finished(state), keep, before: "", steps: eraseJob });
   }

@@ -54,8 +54,7 @@ export function applyExchange(store: KvStore, exchange: ExchangeCommand): WriteO
 function applyChange(mover: EntryMover, change: ExchangeChange): boolean {
   const { store, prefix } = mover;
   if (!allHold(store.records, prefix, change.conditions)) return false;
-  const digits = change.hasRevision ? store.revision.toString(36) : "";
-  const revision = String.fromCharCode(96 + digits.length) + digits;
+  const revision = change.hasRevision ? sortableRevision(store.revision) : "";
   const writes = new Map<string, ExchangeWrite>();
   for (const write of change.writes) {
     const key = prefix + (change.hasRevision ? write.key.replace("\0", revision) : write.key);
@@ -65,6 +64,11 @@ function applyChange(mover: EntryMover, change: ExchangeChange): boolean {
   for (const [key, { value, ttlMs }] of writes)
     mover.write(key, change.hasRevision && value ? withRevision(value, revision) : value, ttlMs);
   return true;
+}
+
+function sortableRevision(revision: number): string {
+  const digits = revision.toString(36);
+  return String.fromCharCode(96 + digits.length) + digits;
 }
 
 function withRevision(value: Uint8Array, revision: string): Uint8Array {
@@ -87,7 +91,7 @@ function applyTrim(mover: EntryMover, { index, keep, before, steps }: ExchangeTr
   const due: IndexEntry[] = [];
   store.records.walk(range, (key, record) => {
     if (due.length >= excess && key >= end) return false;
-    return due.push({ key, record }) <= EXCHANGE_ENTRIES_MAX;
+    return due.push({ key, record, text: undefined }) <= EXCHANGE_ENTRIES_MAX;
   });
   mover.bytes = 0;
   for (let at = 0; at < due.length; at++) {

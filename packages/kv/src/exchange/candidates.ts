@@ -1,7 +1,7 @@
 import { keyToString } from "@d-engine/codec";
 import type { ExchangeCommand, ExchangeCondition, ExchangeTake } from "@d-engine/codec/internal";
 import { prefixRange } from "../prefix-range.js";
-import { type KvRecord, recordValue } from "../records/record.js";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
 import type { RecordReader } from "../records/record-reader.js";
 import { hasField } from "./template.js";
 
@@ -9,10 +9,18 @@ import { hasField } from "./template.js";
 export interface IndexEntry {
   readonly key: string;
   readonly record: KvRecord;
+  /** The value, once `textOf` has decoded it. */
+  text: string | undefined;
 }
 
-/** A larger value is not treated as an index entry. */
-export const ENTRY_BYTES_MAX = 4_096;
+/** Returns an entry's value with one character per byte, or `undefined` if it is too large for an entry. */
+export function textOf(entry: IndexEntry): string | undefined {
+  if (valueBytes(entry.record) <= entryBytesMax)
+    entry.text ??= keyToString(recordValue(entry.record));
+  return entry.text;
+}
+
+const entryBytesMax = 4_096;
 /** A take gives up after it has passed over this many scarce entries. */
 const passedMax = 256;
 
@@ -23,7 +31,9 @@ export function allHold(
 ): boolean {
   for (const { key, rangeEnd, number } of conditions) {
     if (rangeEnd === "") {
-      if ((records.get(prefix + key)?.modRevision ?? 0) !== number) return false;
+      const whole = prefix + key;
+      if ((records.modRevision?.(whole) ?? records.get(whole)?.modRevision ?? 0) !== number)
+        return false;
     } else if (records.count({ from: prefix + key, to: prefix + rangeEnd }) > number) return false;
   }
   return true;
@@ -48,9 +58,10 @@ export function candidatesOf(
   if (count === 0) return entries;
   let scarce = 0;
   const visit = (key: string, record: KvRecord): boolean => {
-    if (scarceField !== "" && isScarce(record, scarceField) && ++scarce > scarceMax)
+    const entry = { key, record, text: undefined };
+    if (scarceField !== "" && isScarce(entry, scarceField) && ++scarce > scarceMax)
       return scarce - scarceMax < passedMax;
-    return entries.push({ key, record }) < count;
+    return entries.push(entry) < count;
   };
   if (secondIndex === "") records.walk(prefixRange(prefix + index), visit);
   else walkMerged(records, prefix + index, prefix + secondIndex, visit);
@@ -80,9 +91,8 @@ function walkMerged(
   if (continues) records.walk({ from, to }, visit);
 }
 
-function isScarce(record: KvRecord, field: string): boolean {
-  if (record.to - record.from > ENTRY_BYTES_MAX) return false;
-  const text = keyToString(recordValue(record));
+function isScarce(entry: IndexEntry, field: string): boolean {
+  const text = textOf(entry) ?? "";
   return text.includes(field) && hasField(text, field) === true;
 }
 

@@ -1,9 +1,8 @@
 import { keyToString, Slab } from "@d-engine/codec";
-import type { ExchangeStep } from "@d-engine/codec/internal";
+import { copyUnits, type ExchangeStep } from "@d-engine/codec/internal";
 import type { KvStore } from "../kv-store.js";
-import { recordValue } from "../records/record.js";
-import { ENTRY_BYTES_MAX, type IndexEntry } from "./candidates.js";
-import { type Given, hasField, merged, Variables } from "./template.js";
+import { type IndexEntry, textOf } from "./candidates.js";
+import { type Given, merged, type ParsedValue, parseObject, Variables } from "./template.js";
 
 /** The longest key that a step may name. Like all limits here, it must be the same on every node. */
 const stepKeyBytesMax = 4_096;
@@ -21,6 +20,9 @@ interface Plan {
   readonly values: Uint8Array[];
   /** The size of `values`, which is infinite if one is missing. */
   readBytes: number;
+  writtenBytes: number;
+  /** The value that was parsed last, which the next step often needs too. */
+  parsed: (ParsedValue & { readonly key: string }) | undefined;
 }
 
 /** Makes the changes of one exchange, and ensures that it changes no key twice. */
@@ -59,16 +61,23 @@ export class EntryMover {
    * nothing if it returns `more`, because a later exchange must do it, or `stuck`, because none can.
    */
   move(
-    { key, record }: IndexEntry,
+    entry: IndexEntry,
     steps: readonly ExchangeStep[],
     position: number,
     given: Given,
   ): Uint8Array[] | "more" | "stuck" {
+    const { key } = entry;
     if (this.#changed.has(key)) return "more";
-    if (record.to - record.from > ENTRY_BYTES_MAX) return "stuck";
-    const text = keyToString(recordValue(record));
+    const text = textOf(entry);
+    if (text === undefined) return "stuck";
     const variables = new Variables(key.slice(this.prefix.length), text, position, given);
-    const plan: Plan = { writes: [{ key, value: undefined, ttlMs: 0 }], values: [], readBytes: 0 };
+    const plan: Plan = {
+      writes: [{ key, value: undefined, ttlMs: 0 }],
+      values: [],
+      readBytes: 0,
+      writtenBytes: 0,
+      parsed: undefined,
+    };
     for (const step of steps) {
       const name = variables.expand(step.key);
       if (name === undefined && step.isOptional) continue;
@@ -77,35 +86,56 @@ export class EntryMover {
       if (this.#changed.has(target)) return "more";
       if (!this.#plan(plan, step, target, variables)) return "stuck";
     }
+    const { store } = this;
+    const valueBytesBefore = store.bytes - store.keyBytes;
     for (const write of plan.writes) this.write(write.key, write.value, write.ttlMs);
+    // The values that were replaced need not be read to be counted. The entry's own does not count.
+    const replacedBytes = valueBytesBefore + plan.writtenBytes - (store.bytes - store.keyBytes);
+    this.bytes += plan.writtenBytes + replacedBytes - text.length;
     return plan.readBytes <= readBytesMax ? plan.values : [];
   }
 
   /** Adds a step to the plan, or returns `false` if it cannot be done. */
   #plan(plan: Plan, step: ExchangeStep, key: string, variables: Variables): boolean {
     const { action, field, ttlMs } = step;
-    const record = this.store.records.get(key);
-    const size = record === undefined ? 0 : record.to - record.from;
-    this.bytes += size;
     if (action === "read") {
-      if (record !== undefined) plan.values.push(recordValue(record));
-      plan.readBytes += record === undefined ? Number.POSITIVE_INFINITY : size;
+      const value = this.store.records.value(key);
+      if (value !== undefined) plan.values.push(value);
+      this.bytes += value?.length ?? 0;
+      plan.readBytes += value?.length ?? Number.POSITIVE_INFINITY;
       return true;
     }
-    const isParsed = action === "merge" || action === "stopIfSet";
-    if (isParsed && (record === undefined || size > stepValueBytesMax)) return false;
-    const stored = isParsed ? keyToString(recordValue(record!)) : "";
-    if (action === "stopIfSet") return hasField(stored, field) === false;
+    const stored =
+      action === "merge" || action === "stopIfSet" ? this.#parsed(plan, key) : undefined;
+    // A merge changes the object.
+    plan.parsed = action === "stopIfSet" ? stored : undefined;
+    if (action === "stopIfSet") {
+      this.bytes += stored?.text.length ?? 0;
+      return stored !== undefined && !Object.hasOwn(stored.object, field);
+    }
     for (const write of plan.writes) if (write.key === key) return false;
     if (action === "delete") return plan.writes.push({ key, value: undefined, ttlMs: 0 }) > 0;
     let text = variables.expand(step.value);
-    if (text !== undefined && action === "merge") text = merged(stored, text, field);
+    if (text !== undefined && action === "merge") text = stored && merged(stored, text, field);
     if (text === undefined || text.length > stepValueBytesMax) return false;
     const value = scratch.take(text.length);
-    for (let at = 0; at < text.length; at++) value[at] = text.charCodeAt(at);
-    this.bytes += value.length;
+    copyUnits(text, value.length, value, 0);
+    plan.writtenBytes += value.length;
     plan.writes.push({ key, value, ttlMs });
     if (action === "merge") plan.values.push(value);
     return true;
+  }
+
+  /** Returns a key's value if it is a JSON object of a size that steps may parse. */
+  #parsed(plan: Plan, key: string): Plan["parsed"] {
+    if (plan.parsed?.key === key) return plan.parsed;
+    const parts = this.store.records.parts(key);
+    if (parts === undefined || parts.valueBytes > stepValueBytesMax) return undefined;
+    const text =
+      parts.large === undefined
+        ? keyToString(parts.bytes, parts.from, parts.to)
+        : keyToString(this.store.records.value(key)!);
+    const object = parseObject(text);
+    return object && { key, text, object };
   }
 }

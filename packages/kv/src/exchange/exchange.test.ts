@@ -47,6 +47,38 @@ it("stops taking once it has read half a megabyte, but always takes one entry", 
   expect(detail).toMatchObject({ taken: [{ key: "in/a" }], stop: "more" });
 });
 
+// Every release must stop at the same entry, or members and replays would diverge.
+it.each([
+  { action: "put", counted: 7 + 2 },
+  { action: "delete", counted: 7 },
+  { action: "merge", counted: 7 + 7 },
+  { action: "stopIfSet", counted: 7 },
+] as const)("counts $counted bytes for the step $action", ({ action, counted }) => {
+  const steps = [take.steps[1]!, { ...plain, action, key: "job/\0tvalue\0", value: "{}" }];
+  const takenWith = (dataBytes: number) => {
+    const stored = ["a", "b"].flatMap((id) => [
+      put(`q/in/${id}`, id),
+      put(`q/job/${id}`, '{"a":1}'),
+      put(`q/data/${id}`, "x".repeat(dataBytes)),
+    ]);
+    const command = kvWrite({ ...exchange, take: { ...take, steps, count: 2 } });
+    return exchangeResultIn(applyNext(machineWith(...stored), command).detail)!.taken.length;
+  };
+  expect([1, 0].map((less) => takenWith(512 * 1024 - counted - less))).toEqual([2, 1]);
+});
+
+it.each([
+  ['{"b":2,"a":3}', "n", '{"a":3,"b":2,"n":1}'],
+  ['{"__proto__":{"b":2}}', "", '{"a":1,"__proto__":{"b":2}}'],
+  ["{}", "__proto__", '{"a":1,"__proto__":1}'],
+])("merges %s with the counter '%s', which later steps do not see", (value, field, result) => {
+  const guard = { ...plain, action: "stopIfSet", key: "job", field: "b" } as const;
+  const steps = [guard, { ...plain, action: "merge", key: "job", value, field } as const, guard];
+  const machine = machineWith(put("q/in/a", "a"), put("q/job", '{"a":1}'));
+  applyNext(machine, kvWrite({ ...exchange, take: { ...take, steps } }));
+  expect(text(machine.get(bytes("q/job"))!)).toBe(result);
+});
+
 it("is refused unless its user may read and write the whole prefix", () => {
   const machine = guardedMachine();
   const codeFor = (prefix: string) =>

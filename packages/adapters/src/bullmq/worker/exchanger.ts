@@ -40,6 +40,7 @@ interface Request {
 
 /** An exchange takes no further ending once its writes have this size. */
 const charsMax = 256 * 1024;
+const requestsPerEventTrim = 8;
 
 /**
  * Ends and claims one worker's jobs in exchanges, so that the store picks the jobs and workers never
@@ -58,6 +59,8 @@ export class Exchanger {
   readonly #pending: Request[] = [];
   #support: ExchangeSupport | undefined;
   #isRunning = false;
+  /** The requests since events were trimmed. The first exchange trims, in case there are no more. */
+  #untrimmed = requestsPerEventTrim;
 
   constructor(
     store: Batcher,
@@ -150,7 +153,15 @@ export class Exchanger {
       if (draft.chars >= charsMax) this.#pending.unshift(...batch.splice(at + 1));
     }
     const wanted = tokens.length === 0 ? undefined : { ...claimant, tokens };
-    const command = exchangeOf(draft, this.#queue, { wanted, trims: [...trims.values()], drained });
+    this.#untrimmed += batch.length;
+    const trimsEvents = this.#untrimmed >= requestsPerEventTrim;
+    if (trimsEvents) this.#untrimmed = 0;
+    const command = exchangeOf(draft, this.#queue, {
+      wanted,
+      trims: [...trims.values()],
+      trimsEvents,
+      drained,
+    });
     return command && { draft, command };
   }
 

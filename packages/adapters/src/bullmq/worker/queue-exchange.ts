@@ -23,10 +23,14 @@ export interface Wanted extends Pick<Claimant, "options" | "terms" | "membership
 export interface Parts {
   readonly wanted: Wanted | undefined;
   readonly trims: readonly ExchangeTrim[];
+  /** Whether it is this exchange's turn to trim a long list of events. */
+  readonly trimsEvents: boolean;
   /** If jobs end: whether delayed jobs keep the queue from counting as drained. */
   readonly drained: { readonly mindsDelayed: boolean } | undefined;
 }
 
+/** A limit of this many events may be exceeded by a few, as on Redis. */
+const manyEvents = 1_000;
 const jobKey = `job/${variable.escaped("value")}`;
 const dataKey = `data/${variable.escaped("value")}`;
 const readData = step("read", dataKey);
@@ -63,7 +67,7 @@ export function exchangeOf(draft: Draft, queue: QueueKeys, parts: Parts): Exchan
   const trims = [...parts.trims];
   if (parts.drained !== undefined) changes.push(drainedEvent(draft, parts.drained.mindsDelayed));
   // Each key holds at least one event.
-  if (Number.isSafeInteger(keep) && keep > 0)
+  if (Number.isSafeInteger(keep) && keep > 0 && (parts.trimsEvents || keep < manyEvents))
     trims.push({ index: "events/", keep, before: "", steps: [] });
   const take = parts.wanted && takeOf(draft, parts.wanted);
   return { kind: "exchange", waitMs: 0, prefix: root, conditions, changes, trims, take };

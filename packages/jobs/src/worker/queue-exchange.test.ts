@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import type { EndedAttempt } from "./claims.js";
+import { TrimPace } from "./queue-exchange.js";
+
+const ended = (kind: string, bytes: number) =>
+  ({ outcome: { kind }, claim: { job: { claim: { entry: { bytes } } } } }) as EndedAttempt;
+
+it("trims a state once for every 16 small jobs", () => {
+  const pace = new TrimPace();
+  const trims = Array.from({ length: 40 }, (_, at) =>
+    pace.due([ended("completed", 100)]).map((state) => `${state} ${at + 1}`),
+  );
+  expect(trims.flat()).toEqual(["completed 16", "completed 32"]);
+});
+
+it("trims after each large job", () => {
+  expect(new TrimPace().due([ended("completed", 100), ended("failed", 65_536)])).toEqual([
+    "failed",
+  ]);
+});
