@@ -2,7 +2,12 @@ import type { JobCalls } from "./job-process.js";
 
 export const PAYLOAD_BYTES = 256;
 
-export const SUBJECTS = ["queue()", "BullMQ backend", "BullMQ on Valkey"] as const;
+export const SUBJECTS = [
+  "queue()",
+  "BullMQ backend",
+  "BullMQ on Valkey",
+  "plainjob on SQLite",
+] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
 export type ColdCall = "put" | "lock" | "job";
@@ -10,6 +15,7 @@ export type ColdCall = "put" | "lock" | "job";
 export type Store =
   | { readonly kind: "directory"; readonly dataDir: string; readonly mayHost: boolean }
   | { readonly kind: "cluster"; readonly addresses: string[] }
+  | { readonly kind: "sqlite"; readonly folder: string }
   | { readonly kind: "valkey"; readonly port: number };
 
 export interface JobRequest {

@@ -22,6 +22,7 @@ import {
   type Payload,
   type WorkSettings,
 } from "./open-queue.js";
+import { openSqliteQueue } from "./open-sqlite-queue.js";
 
 const fillBatch = 500;
 const fillConcurrency = 4;
@@ -57,7 +58,7 @@ async function jobCaller(): Promise<() => Promise<unknown>> {
 async function storeCaller(call: "put" | "lock"): Promise<() => unknown> {
   if (joined.kind === "cluster") throw new Error("cold calls are measured on one machine");
   const target =
-    joined.kind === "valkey" ? joined : ({ kind: "d-engine", folder: joined.dataDir } as const);
+    joined.kind !== "directory" ? joined : ({ kind: "d-engine", folder: joined.dataDir } as const);
   const { put, withLock } = await openStore(target, "x".repeat(PAYLOAD_BYTES));
   return () => (call === "put" ? put : withLock)("key");
 }
@@ -68,7 +69,7 @@ const calls = {
     if (store.kind === "valkey")
       redis = new (await import("ioredis")).Redis(store.port, "127.0.0.1");
     else if (store.kind === "cluster") client = await connect(store.addresses);
-    else {
+    else if (store.kind === "directory") {
       engine = await SharedEngine.start({ dataDir: store.dataDir, mayHost: store.mayHost });
       client = engine.client();
     }
@@ -81,6 +82,7 @@ const calls = {
 
   async open(subject: Subject, name: string): Promise<void> {
     if (subject === "queue()") jobs = openOwnQueue(client!, name);
+    else if (joined.kind === "sqlite") jobs = await openSqliteQueue(joined.folder, name);
     else {
       // BullMQ takes long to load, and most processes do not need it.
       const { openBullQueue } = await import("./open-bull-queue.js");

@@ -30,6 +30,7 @@ const SUBJECT_NAMES = new Map<string, Subject>([
   ["queue", "queue()"],
   ["backend", "BullMQ backend"],
   ["valkey", "BullMQ on Valkey"],
+  ["sqlite", "plainjob on SQLite"],
 ]);
 
 const full = {
@@ -45,7 +46,8 @@ export const JOBS_HELP = `jobs      measures job queues next to BullMQ on the va
           valkey-recovery takes a minute and runs only when named. It takes --quick, --repetitions,
           --seconds (default ${full.seconds}), --profile and --dir, and:
   --json FILE          add the table to the results of a run in FILE
-  --subjects A,B       any of ${[...SUBJECT_NAMES.keys()].join(", ")} (default all)
+  --subjects A,B       any of ${[...SUBJECT_NAMES.keys()].join(", ")} (default all); sqlite is plainjob from
+                       bench/peers, and runs only in throughput
   --shapes PxS,…       processes and slots of each, for throughput (default ${full.shapes})
   --backlog N          jobs in the large backlog (default ${full.backlog}); memory uses a tenth as many
                        jobs, and groups a hundredth as many groups`;
@@ -68,8 +70,13 @@ export async function jobs(args: readonly string[]): Promise<number> {
     const progress = (line: string) =>
       console.error(`${process.uptime().toFixed(0).padStart(5)} s  ${name}: ${line}`);
     progress("starting");
+    const subjects = settings.subjects.filter(
+      (one) => measure === throughput || one !== "plainjob on SQLite",
+    );
     try {
-      measured.push(...(await measure({ ...settings, folder: workspace.path, progress })));
+      measured.push(
+        ...(await measure({ ...settings, subjects, folder: workspace.path, progress })),
+      );
     } catch (error) {
       // Continue, so that one failure does not waste the other rows.
       hasFailed = true;
@@ -101,7 +108,7 @@ function resultOf(
     return lost.length === 0 ? [] : [`${where} with ${lost.join(", ")} processes × slots.`];
   });
   const method =
-    "Jobs have 256 bytes and an empty handler. Each store has a process of its own. " +
+    "Jobs have 256 bytes and an empty handler. Each store but SQLite has a process of its own. " +
     "Cold rows are the first calls of new processes, at 20 a second; all others are warm.";
   return {
     title: "Job queues",

@@ -31,12 +31,13 @@ export class Testbed implements AsyncDisposable {
     this.#store = { kind: "directory", dataDir: this.#folder, mayHost: false };
   }
 
-  /** Starts the store in a process of its own. Returns the host, or a client of Valkey. */
+  /** Starts the store in a process of its own. Returns the host, or a client of a peer. */
   async startStore(): Promise<JobChild> {
     if (this.subject === "BullMQ on Valkey") {
       this.#valkey = await startValkey(this.#folder);
       this.#store = { kind: "valkey", port: this.#valkey.port };
-    }
+    } else if (this.subject === "plainjob on SQLite")
+      this.#store = { kind: "sqlite", folder: this.#folder };
     return await this.start("host", { mayHost: true });
   }
 

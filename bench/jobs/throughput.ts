@@ -18,8 +18,11 @@ interface Team {
   readonly workers: readonly JobChild[];
 }
 
-/** Jobs per second of `durationMs` that let V8 compile the code and fill the completed list. */
-const warmUpJobs = 15_000;
+/**
+ * Each shape warms up for this many times `durationMs`. One slot and many slots keep different code
+ * busy, and each worker process compiles its own.
+ */
+const warmUpRuns = 10;
 const jobsMin = 100;
 /** Stays below the default `jobsMax` of `queue()`. */
 const jobsMax = 90_000;
@@ -30,20 +33,14 @@ export const throughput: Measure = (context) =>
     const processesMax = Math.max(...context.shapes.map(({ processes }) => processes));
     const teams: Team[] = [];
     for (const testbed of testbeds) {
-      context.progress(`warming up ${testbed.subject}`);
+      context.progress(`starting ${testbed.subject}`);
       await testbed.startStore();
       const producer = await testbed.start("producer");
       const workers = await testbed.startWorkers(processesMax);
-      const team = { subject: testbed.subject, producer, workers };
-      await jobsPerSecond(
-        team,
-        { processes: processesMax, slots: 16 },
-        jobsFor(context, warmUpJobs),
-      );
-      teams.push(team);
+      teams.push({ subject: testbed.subject, producer, workers });
     }
     const rows: JobRow[] = [];
-    for (const shape of context.shapes) rows.push(await measureShape(context, teams, shape));
+    for (const shape of context.shapes) rows.push(...(await measureShape(context, teams, shape)));
     return rows;
   });
 
@@ -51,28 +48,43 @@ async function measureShape(
   context: JobContext,
   teams: readonly Team[],
   shape: Shape,
-): Promise<JobRow> {
+): Promise<JobRow[]> {
   const { processes, slots } = shape;
   const what = `Jobs/s, processes × slots: ${processes} × ${slots}`;
-  const rates = new Map(teams.map(({ subject }) => [subject, [] as number[]]));
-  // Repetition 0 only finds the backlog size that lasts for `durationMs`.
-  for (let repetition = 0; repetition <= context.repetitions; repetition++) {
+  context.progress(`${what}, warming up`);
+  // The first rate is that of the warm-up. It only sizes the next backlog.
+  const rates = new Map<Subject, number[]>();
+  for (const team of teams) rates.set(team.subject, [await warmUp(context, team, shape)]);
+  for (let repetition = 1; repetition <= context.repetitions; repetition++) {
     context.progress(`${what}, ${repetition} of ${context.repetitions}`);
     for (const team of teams) {
       const earlier = rates.get(team.subject)!;
-      earlier.push(await jobsPerSecond(team, shape, jobsFor(context, earlier.at(-1) ?? 1_000)));
+      earlier.push(await jobsPerSecond(team, shape, jobsFor(context, earlier.at(-1)!)));
     }
   }
   const reference = rates.get("BullMQ on Valkey")?.slice(1);
   const figures: JobRow["figures"] = {};
   const slower: JobRow["slower"] = {};
   for (const [subject, [, ...measured]] of rates) {
-    const isCompared = reference !== undefined && subject !== "BullMQ on Valkey";
+    const isCompared =
+      reference !== undefined && (subject === "queue()" || subject === "BullMQ backend");
     const ratio = isCompared ? medianRatio(measured, reference) : undefined;
     figures[subject] = summary(measured, rate) + (ratio === undefined ? "" : ` (${times(ratio)}×)`);
     if (ratio !== undefined && ratio < 1) slower[subject] = `${processes} × ${slots}`;
   }
-  return { what, figures, slower, target: "1.3×; backend 0.8×" };
+  const row = { what, figures, slower, target: "1.3×; backend 0.8×" };
+  const [ours, sqlite] = [rates.get("queue()"), rates.get("plainjob on SQLite")];
+  if (ours === undefined || sqlite === undefined) return [row];
+  const ratio = times(medianRatio(ours.slice(1), sqlite.slice(1)));
+  return [row, { what: "The same, to plainjob", figures: { "queue()": ratio }, target: "" }];
+}
+
+/** Returns the rate at the end of the warm-up. */
+async function warmUp(context: JobContext, team: Team, shape: Shape): Promise<number> {
+  let perSecond = 1_000;
+  for (let run = 0; run < warmUpRuns; run++)
+    perSecond = await jobsPerSecond(team, shape, jobsFor(context, perSecond));
+  return perSecond;
 }
 
 function jobsFor({ durationMs }: JobContext, perSecond: number): number {

@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setImmediate as yieldOnce } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import type { EngineClient } from "d-engine";
 import type { Redlock } from "d-engine/adapters/redlock";
 import { loadBuild } from "./load-build.js";
@@ -112,6 +113,11 @@ function openSqlite(folder: string, value: string): Operations {
 
 // Relative to `bench/dist/peers`.
 const requirePeer = createRequire(new URL("../../peers/package.json", import.meta.url));
+
+/** Like `peer`, for a package that only has ES modules. */
+export async function importPeer<Exports>(name: string): Promise<Exports> {
+  return (await import(pathToFileURL(requirePeer.resolve(name)).href)) as Exports;
+}
 
 export function peer<Exports>(name: string): Exports {
   try {

@@ -1,7 +1,7 @@
 import type { BenchResult } from "../bench-result.js";
 import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
 import { besideEtcd } from "./questions/etcd.js";
-import { besideBullmq, besideDbos, coldStart } from "./questions/jobs.js";
+import { besideBullmq, besideDbos, besidePlainjob, coldStart } from "./questions/jobs.js";
 import { besideRedis, besideSqlite } from "./questions/one-machine.js";
 import { figure, isLoss, type Question, ratioText } from "./questions/question.js";
 import { asDataGrows } from "./questions/size.js";
@@ -27,7 +27,14 @@ const legend = [
 
 /** Answers what users ask. Throws a `RangeError` if the results lack a figure. */
 export function questionsOf(result: BenchResult): Question[] {
-  const questions = [besideRedis, besideSqlite, besideBullmq, besideDbos, besideEtcd];
+  const questions = [
+    besideRedis,
+    besideSqlite,
+    besideBullmq,
+    besidePlainjob,
+    besideDbos,
+    besideEtcd,
+  ];
   return [...questions, asDataGrows, coldStart].map((question) => question(result));
 }
 

@@ -34,8 +34,10 @@ export async function openRecords(target: RecordTarget, valueBytes: number): Pro
   };
   if (target.kind === "sqlite") return openSqlite(target.folder, value);
   if (target.kind === "etcd") return await openEtcd(target.endpoint, value);
-  const { SharedEngine } = loadBuild("d-engine", target.checkout);
-  const engine = await SharedEngine.start(target.folder, { requestTimeoutMs });
+  const { SharedEngine, ENGINE_DEFAULTS } = loadBuild("d-engine", target.checkout);
+  // The default would depend on the machine. A baseline that keeps its data in memory has no cache.
+  const cache = "cacheBytes" in ENGINE_DEFAULTS ? { cacheBytes: 32 * 2 ** 20 } : {};
+  const engine = await SharedEngine.start(target.folder, { requestTimeoutMs, ...cache });
   const client = engine.client();
   const transact = (steps: readonly TxnStep[]) =>
     client

@@ -1,19 +1,27 @@
 import type { BenchResult } from "../../bench-result.js";
 import { noted, readCell, rowsOf, tableOf } from "../readings.js";
-import { callersOf, figure, lossesIn, panelOf, type Question, type Row } from "./question.js";
+import {
+  callersOf,
+  figure,
+  lastRow,
+  lossesIn,
+  panelOf,
+  type Question,
+  type Row,
+  ratioText,
+} from "./question.js";
 
 const bullmq = "BullMQ on Valkey";
 
 export function besideBullmq(result: BenchResult): Question {
   const jobs = tableOf(result, "jobs");
   const rows = rowsOf(jobs, /^Jobs\/s/).map(({ row, what }): Row => {
-    const [, processes, slots] = /(\d+) × (\d+)/.exec(what)!;
     const [queue, backend] = [
       readCell(jobs, row, "queue()"),
       readCell(jobs, row, "BullMQ backend"),
     ];
     return {
-      label: `${processes} worker${processes === "1" ? "" : "s"}, concurrency ${slots}`,
+      label: shapeLabel(what),
       ours: { "queue()": queue, "BullMQ on d-engine": backend },
       theirs: { [bullmq]: readCell(jobs, row, bullmq) },
       ratios: {
@@ -37,6 +45,43 @@ export function besideBullmq(result: BenchResult): Question {
     method: [
       `The workers drain a backlog of jobs that have ${noted(jobs, /Jobs have (\d+) bytes/)} bytes and an empty handler, so the figures show only the cost of the queue.`,
       "The store and each worker run in separate processes, and Valkey has `appendfsync always`.",
+    ],
+  };
+}
+
+function shapeLabel(what: string): string {
+  const [, processes, slots] = /(\d+) × (\d+)/.exec(what)!;
+  return `${processes} worker${processes === "1" ? "" : "s"}, concurrency ${slots}`;
+}
+
+export function besidePlainjob(result: BenchResult): Question {
+  const jobs = tableOf(result, "jobs");
+  const column = "queue() vs. plainjob";
+  const ratios = rowsOf(jobs, /to plainjob/);
+  const rows = rowsOf(jobs, /^Jobs\/s/).map(
+    ({ row, what }, at): Row => ({
+      label: shapeLabel(what),
+      ours: { "queue()": readCell(jobs, row, "queue()") },
+      theirs: { plainjob: readCell(jobs, row, "plainjob on SQLite") },
+      ratios: { [column]: readCell(jobs, ratios[at]!.row, "queue()").median },
+    }),
+  );
+  const verdict = ({ label, ratios }: Row) =>
+    `With ${label.replace(",", " at")}, \`queue()\` runs at ${ratioText(ratios[column]!)} times the rate of plainjob.`;
+  return {
+    name: "plainjob",
+    heading: "How fast are jobs compared with a queue on SQLite?",
+    answer: [verdict(rows[0]!), verdict(lastRow(rows, /^1 worker/))],
+    corner: "Jobs per second",
+    rows,
+    chart: {
+      title: "Empty jobs per second, d-engine and SQLite (longer is better)",
+      panels: rows.map(panelOf),
+    },
+    method: [
+      "The jobs are the same as above.",
+      "plainjob calls SQLite in each worker's own process, and keeps its finished jobs.",
+      "It ran with `synchronous = FULL`. By default it does not sync each commit, and is faster.",
     ],
   };
 }

@@ -36,6 +36,7 @@ export function asDataGrows(result: BenchResult): Question {
     method: [
       `Small keys have values of ${noted(sizes, /values of (\d+) bytes/)} bytes, and etcd and SQLite were not filled to the largest sizes.`,
       "Memory was measured once, as the resident size of the process after filling, and includes etcd's mapped file.",
+      "For memory and starts, d-engine had a cache of 32 MiB. A [larger cache](data-directory.md#memory) takes more memory.",
       "For d-engine and SQLite, a start includes Node.js itself and the first write.",
       `The puts come from ${callers} in the engine's process.`,
     ],
