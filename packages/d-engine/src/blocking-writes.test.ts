@@ -30,6 +30,8 @@ async function start(settings = {}): Promise<void> {
   engine = await EmbeddedEngine.start({ dataDir, ...settings });
   await engine.waitReady();
   await expect.poll(() => !fileThreads.isCold && fileThreads.isIdle).toBe(true);
+  // The log prepares its next segment in the background, at times that the test cannot know.
+  vi.spyOn(fileThreads, "isIdle", "get").mockReturnValue(true);
   await blockingAmong(30);
 }
 
@@ -60,6 +62,12 @@ describe.runIf(process.platform === "linux")("a write on a fast disk", () => {
       realTime.setImmediate(onIteration);
       expect(await blockingAmong(1)).toBeLessThanOrEqual(onIteration.mock.calls.length);
     }
+  });
+
+  it("does not block while another file call is in flight", async () => {
+    await start();
+    vi.spyOn(fileThreads, "isIdle", "get").mockReturnValue(false);
+    expect(await blockingAmong(5)).toBe(0);
   });
 
   it("never blocks an engine with a port", async () => {

@@ -19,7 +19,7 @@ it("lets a write block only while the node has no peers", async () => {
   const counts: number[] = [];
   for (const isAlone of [false, true, false]) {
     const number = counts.length + 1;
-    const hardState = { term: number as Term, votedFor: undefined };
+    const hardState = { term: number as Term, votedFor: undefined, minElectionTimeoutMs: 1_000 };
     session.log.write({
       batch: number as BatchId,
       hardState,
