@@ -2,8 +2,8 @@ import { expect, it } from "vitest";
 import type { EndedAttempt } from "./claims.js";
 import { TrimPace } from "./queue-exchange.js";
 
-const ended = (kind: string, bytes: number) =>
-  ({ outcome: { kind }, claim: { job: { claim: { entry: { bytes } } } } }) as EndedAttempt;
+const ended = (kind: string, bytes: number, result?: string) =>
+  ({ outcome: { kind, result }, claim: { job: { claim: { entry: { bytes } } } } }) as EndedAttempt;
 
 it("trims a state once for every 16 small jobs", () => {
   const pace = new TrimPace();
@@ -17,4 +17,8 @@ it("trims after each large job", () => {
   expect(new TrimPace().due([ended("completed", 100), ended("failed", 65_536)])).toEqual([
     "failed",
   ]);
+});
+
+it("trims after each large result", () => {
+  expect(new TrimPace().due([ended("completed", 100, "r".repeat(65_536))])).toEqual(["completed"]);
 });

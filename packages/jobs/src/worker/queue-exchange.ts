@@ -33,9 +33,11 @@ export class TrimPace {
   /** Counts the attempts of an exchange, and returns the states that it must trim. */
   due(ended: readonly EndedAttempt[]): FinishedState[] {
     const untrimmed = this.#untrimmed;
-    for (const { outcome, claim } of ended)
-      untrimmed[outcome!.kind === "completed" ? "completed" : "failed"] +=
-        1 + Math.floor(claim.job.claim.entry.bytes / bytesPerJob);
+    for (const { outcome, claim } of ended) {
+      const isCompleted = outcome?.kind === "completed";
+      const bytes = claim.job.claim.entry.bytes + (isCompleted ? (outcome.result?.length ?? 0) : 0);
+      untrimmed[isCompleted ? "completed" : "failed"] += 1 + Math.floor(bytes / bytesPerJob);
+    }
     const states: FinishedState[] = [];
     for (const state of finishedStates) {
       if (untrimmed[state] < jobsPerTrim) continue;
