@@ -231,6 +231,30 @@ describe("events", () => {
     for (const { name, data } of numbered(200)) await small.add(name, data);
     expect((await keys("events/")).length).toBeLessThan(70);
   });
+
+  it.each([
+    { maxLen: 1_000, jobs: 560, resultChars: 1 },
+    { maxLen: 1_000, jobs: 560, resultChars: 5_000 },
+    { maxLen: 10, jobs: 60, resultChars: 5_000 },
+  ])(
+    "stay near a maxLen of $maxLen after addBulk, with results of $resultChars characters",
+    async ({ maxLen, jobs, resultChars }) => {
+      const streams = { events: { maxLen } };
+      await closedLater(new Queue("mails", { connection, streams })).addBulk(numbered(jobs));
+      const counts: number[] = [];
+      const worker = work(async ({ data }) => {
+        if (data >= jobs - 20)
+          counts.push(
+            (await client.range({ prefix: `${root}events/` }, { countOnly: true })).count,
+          );
+        return "r".repeat(resultChars);
+      });
+      await collect([worker], "completed", jobs);
+      // A job adds two keys, and at least every eighth job trims.
+      expect(Math.max(...counts)).toBeLessThan(maxLen + 32);
+      expect(Math.min(...counts)).toBeGreaterThanOrEqual(maxLen);
+    },
+  );
 });
 
 it("answers the calls of Bull Board", async () => {

@@ -10,6 +10,7 @@ import { warnAbout } from "./warn-about.js";
 
 const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;
+const excessKeysMax = 5_000;
 /** Limits on a queue's events in a full store, and how often a client enforces them. */
 const whenFull = { keys: 1_000, bytes: 256 * 1024, everyMs: 1_000 };
 
@@ -51,6 +52,31 @@ export function noteEvents(
   const state = store.cache.memo(queue.events, () => ({ untilTrim: 0, isFirst: true }));
   state.untilTrim -= count;
   if (state.untilTrim <= 0) void trimInBackground(store, queue, state, maxLength);
+}
+
+/**
+ * Finishes the trim of an exchange in the background, down to `keep` keys. An exchange stops at any
+ * value over 4 KiB, such as the events of `addBulk` or a large result.
+ */
+export function finishEventTrim(store: Store, queue: QueueKeys, keep: number): void {
+  const state = store.cache.memo(`${queue.events}excess`, () => ({ isRunning: false }));
+  if (state.isRunning) return;
+  state.isRunning = true;
+  deleteExcessKeys(store.client, queue.events, keep)
+    .catch((error: unknown) => onTrimFailed(store.client, queue, error))
+    .finally(() => {
+      state.isRunning = false;
+    });
+}
+
+async function deleteExcessKeys(client: EngineClient, prefix: string, keep: number): Promise<void> {
+  const excess = (await client.range({ prefix }, { countOnly: true })).count - keep;
+  if (excess <= 0) return;
+  const limit = Math.min(excess, excessKeysMax);
+  const { entries, count } = await client.range({ prefix }, { limit, keysOnly: true });
+  // Another worker may have trimmed since the first count.
+  const last = entries[Math.min(entries.length, count - keep) - 1];
+  if (last !== undefined) await client.deleteRange({ start: prefix, end: `${textOf(last.key)}\0` });
 }
 
 /**

@@ -8,6 +8,7 @@ import {
 import { runningOn } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { ExchangeSupport, numberAt, sessionOf } from "@d-engine/jobs/internal";
+import { finishEventTrim } from "../event-trimming.js";
 import type { JobRecord } from "../jobs/job-record.js";
 import { readySince } from "../jobs/ready-position.js";
 import type { QueueKeys } from "../queue-keys.js";
@@ -36,6 +37,11 @@ interface Request {
   readonly token: string | undefined;
   readonly resolve: (claim: Claim | undefined | "declined") => void;
   readonly reject: (error: unknown) => void;
+}
+
+interface Prepared {
+  readonly draft: Draft;
+  readonly command: Exchange;
 }
 
 /** An exchange takes no further ending once its writes have this size. */
@@ -122,7 +128,7 @@ export class Exchanger {
         const prepared = this.#prepare(batch);
         const result =
           prepared && (await sessionOf(client).use((one) => exchange(one, prepared.command)));
-        if (result?.succeeded) this.#settle(batch, prepared!.draft, result);
+        if (result?.succeeded) this.#settle(batch, prepared!, result);
         else for (const { resolve } of batch) resolve("declined");
       } catch (error) {
         // The batcher retries after a refusal, and reports one that lasts.
@@ -135,7 +141,7 @@ export class Exchanger {
   }
 
   /** May shorten `batch`. Returns `undefined` if it cannot be an exchange. */
-  #prepare(batch: Request[]): { draft: Draft; command: Exchange } | undefined {
+  #prepare(batch: Request[]): Prepared | undefined {
     const store = this.#store;
     const { cache, clock } = store;
     const claimant = this.#claimant();
@@ -165,10 +171,12 @@ export class Exchanger {
     return command && { draft, command };
   }
 
-  #settle(batch: Request[], draft: Draft, { revision, detail }: Exchanged): void {
+  #settle(batch: Request[], { draft, command }: Prepared, { revision, detail }: Exchanged): void {
     const { cache } = this.#store;
     const { taken, stop, peeked, isTrimBehind } = detail;
     learnWrites(draft, revision);
+    const eventTrim = isTrimBehind && command.trims.find(({ index }) => index === "events/");
+    if (eventTrim) finishEventTrim(this.#store, this.#queue, eventTrim.keep);
     if (taken.length > 0) cache.forget(nameOf({ kind: "head", key: this.#queue.index.ready }));
     this.isStuck = stop === "stuck";
     this.hasDeclinedClaims = stop !== "empty" && stop !== "more";
