@@ -188,4 +188,4 @@ const MAGIC = Uint8Array.of(0x44, 0x45, 0x50, 0x41, 0x47, 0x45, 0x53, 0x32);
 /** A piece of 512 KiB takes under a millisecond to encode. */
 const pagesPerPiece = { min: 128, max: 512 };
 /** Writes continue between pieces and lengthen the replay, so a larger flush has larger pieces. */
-const piecesPerFlush = 64;
+const piecesPerFlush = 16;

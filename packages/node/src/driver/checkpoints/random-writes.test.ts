@@ -81,6 +81,22 @@ it.each([
   },
 );
 
+it.each([
+  { duringMs: 100, dueMs: 360 },
+  { duringMs: 200, dueMs: 280 },
+  { duringMs: 400, dueMs: 150 },
+])(
+  "starts at $dueMs ms if $duringMs ms were applied during the last checkpoint",
+  ({ duringMs, dueMs }) => {
+    const { budget } = loneNode(256 * MIB);
+    budget.applyTook(360);
+    const mark = budget.mark();
+    budget.applyTook(duringMs);
+    budget.covered(mark);
+    expect(budget.excess).toBeCloseTo(duringMs / dueMs);
+  },
+);
+
 it("returns to checkpoints that fit in the reserve as the disk fills up", () => {
   const disk = new DiskReserve(() => undefined);
   const store = new KvStateMachine(

@@ -49,6 +49,8 @@ export class LogBudget {
   #earlierPeakBytes = 0;
   /** The live bytes of the page files, as of the newest checkpoint. */
   #storedBytes: number;
+  /** The replay time of the entries that were applied while the newest checkpoint was written. */
+  #overrunMs = 0;
 
   /** `replayed` is the amount of log that recovery applied after the newest snapshot. */
   constructor(setup: LogBudgetSetup, replayed: Applied) {
@@ -101,6 +103,7 @@ export class LogBudget {
 
   covered({ applied, records, preallocatedBytes }: BudgetMark): void {
     this.#since.covered(applied);
+    this.#overrunMs = this.#since.replayMs;
     this.#diskBytes = 0;
     this.#storedBytes = this.#setup.stateMachine.paged?.counts.liveBytes ?? 0;
     this.#coveredRecords = records;
@@ -212,9 +215,9 @@ export class LogBudget {
   }
 
   get #replayMsMax(): number {
-    const { min, max, perByte } = checkpointReplayMs;
+    const { min, max, peak, perByte } = checkpointReplayMs;
     const changedBytesMax = this.#setup.stateMachine.paged?.changedBytesMax ?? 0;
-    return Math.min(max, Math.max(min, changedBytesMax * perByte));
+    return Math.max(min, Math.min(max, peak - this.#overrunMs, changedBytesMax * perByte));
   }
 
   get #thresholdBytes(): number {
@@ -247,11 +250,11 @@ const smallSnapshotBytes = 16 * 2 ** 20;
  */
 const loneLogBytes = 20 * 2 ** 20;
 /**
- * A checkpoint is due at this replay time, which follows the limit on changed pages. A start's code is
- * cold and takes about twice as long, and the log grows during the checkpoint. The maximum keeps the
- * sum within a second.
+ * A checkpoint is due at this replay time, which follows the limit on changed pages. The log grows
+ * during the checkpoint, which therefore starts early enough to end at `peak`. A start's code is cold
+ * and takes about twice as long, so that is a second.
  */
-const checkpointReplayMs = { min: 150, max: 360, perByte: 150 / (32 * 2 ** 20) };
+const checkpointReplayMs = { min: 150, max: 360, peak: 480, perByte: 150 / (32 * 2 ** 20) };
 
 /** Keeps the total, including the log itself and its framing, below 2.5 bytes per byte stored. */
 const overheadMax = 1.45;
