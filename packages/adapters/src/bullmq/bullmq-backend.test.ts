@@ -242,13 +242,16 @@ describe("events", () => {
       const streams = { events: { maxLen } };
       await closedLater(new Queue("mails", { connection, streams })).addBulk(numbered(jobs));
       const counts: number[] = [];
-      const worker = work(async ({ data }) => {
-        if (data >= jobs - 20)
-          counts.push(
-            (await client.range({ prefix: `${root}events/` }, { countOnly: true })).count,
-          );
-        return "r".repeat(resultChars);
-      });
+      const worker = work(
+        async ({ data }) => {
+          if (data >= jobs - 20)
+            counts.push(
+              (await client.range({ prefix: `${root}events/` }, { countOnly: true })).count,
+            );
+          return "r".repeat(resultChars);
+        },
+        { removeOnComplete: { count: 10 } },
+      );
       await collect([worker], "completed", jobs);
       // A job adds two keys, and at least every eighth job trims.
       expect(Math.max(...counts)).toBeLessThan(maxLen + 32);
