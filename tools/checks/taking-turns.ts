@@ -135,6 +135,21 @@ export const TURNS = [
     "tools/checks/compatibility/surface/single-node.test.ts",
   ],
   ["tools/checks/interop/etcd-clients.test.ts", "tools/checks/interop/etcd-failover.test.ts"],
+  [
+    "packages/simulator/src/scenarios/disks.test.ts",
+    "packages/jobs/test/generated/handlers.test.ts",
+  ],
+  [
+    "tools/checks/compatibility/stored-data/interrupted-conversion.test.ts",
+    "packages/backup/src/operator-model.test.ts",
+  ],
+  ["tools/faults/chaos/scenarios/strangers.test.ts", "tools/faults/chaos/pods/ip-version.test.ts"],
+  ["packages/d-engine/test/etcd-serve/rescue.test.ts", "packages/etcd/test/json-like-etcd.test.ts"],
+  ["tools/checks/interop/nghttp2.test.ts", "tools/checks/interop/node-quick-start.test.ts"],
+  [
+    "packages/d-engine/test/repair-process.test.ts",
+    "packages/d-engine/test/cli/queue-commands.test.ts",
+  ],
 ] as const;
 
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
