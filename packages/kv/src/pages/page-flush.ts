@@ -44,7 +44,11 @@ export class TreeFlush implements PageFlush {
     this.#file = file;
     this.#crc32 = source.crc32;
     this.#onCommit = onCommit;
-    const evenPages = Math.floor(space.changedBytes / sizes.pageBytes / piecesPerFlush);
+    const evenBytes = Math.min(
+      space.changedBytes / piecesPerFlush,
+      sizes.cacheBytes / piecesPerCache,
+    );
+    const evenPages = Math.floor(evenBytes / sizes.pageBytes);
     const pages = Math.min(pagesPerPiece.max, Math.max(pagesPerPiece.min, evenPages));
     this.#buffer = new Uint8Array(Math.min(sizes.pageBytes * pages, space.changedBytes));
     this.#pieces = this.#writeAll(trees);
@@ -189,3 +193,5 @@ const MAGIC = Uint8Array.of(0x44, 0x45, 0x50, 0x41, 0x47, 0x45, 0x53, 0x32);
 const pagesPerPiece = { min: 128, max: 512 };
 /** Writes continue between pieces and lengthen the replay, so a larger flush has larger pieces. */
 const piecesPerFlush = 16;
+/** A small cache keeps small pieces, because each file thread holds a copy of one. */
+const piecesPerCache = 64;
