@@ -2,6 +2,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 
 const outputCharsMax = 64 * 1024;
 
+/** Whether a bug is found must not depend on the seed, or on which tests have their turn in CI. */
+const sameInEveryRun = { SEED: "1", THOROUGH: "true", CI: undefined, BEFORE_RELEASE: undefined };
+
 export interface ChildOptions {
   readonly cwd: string;
   /** The process group is killed after this time. */
@@ -23,8 +26,7 @@ export function runNode(
   // Own process group, so that its workers can be killed with it.
   const child = spawn(process.execPath, args, {
     cwd,
-    // Run the tests at full length; see tools/checks/thorough.ts.
-    env: { ...process.env, THOROUGH: "true" },
+    env: { ...process.env, ...sameInEveryRun },
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
   });

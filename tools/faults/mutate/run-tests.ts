@@ -17,9 +17,10 @@ export async function firstFailure(
   rmSync(file, { force: true });
   const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
   const reporting = ["--reporter=json", `--outputFile=${file}`];
-  const args = [vitest, "run", "--bail=1", "--no-file-parallelism", ...reporting, ...paths];
+  const options = ["--mode=compiled", "--bail=1", "--no-file-parallelism", ...reporting];
+  const args = [vitest, "run", ...options, ...paths];
   const { code, output } = await runNode(args, { cwd: root, timeoutMs });
-  if (code === undefined) return `the tests timed out after ${timeoutMs / 1000} s`;
+  if (code === undefined) return `${paths.join(" ")}: timed out after ${timeoutMs / 1000} s`;
   if (!existsSync(file)) throw new Error(`vitest exited with code ${code}:\n${output}`);
   const report = JSON.parse(readFileSync(file, "utf8")) as TestReport;
   if (code === 0 && report.numPassedTests > 0) return undefined;

@@ -1,10 +1,8 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { killOnExit, runNode } from "./child.js";
+import { killOnExit } from "./child.js";
 
-const buildTimeoutMs = 300_000;
 /** A seed takes about a second on a busy machine. */
 const seedTimeoutMs = 120_000;
 
@@ -13,28 +11,12 @@ export type SimulatorVerdict =
   | { readonly kind: "killed"; readonly seed: number; readonly by: string }
   | { readonly kind: "survived"; readonly seeds: number };
 
-/** Builds and runs the simulator of the tree at `root`. */
+/** Runs the simulator of the tree at `root`. */
 export class Simulator {
   readonly #root: string;
 
   constructor(root: string) {
     this.#root = root;
-  }
-
-  /**
-   * Compiles the tree, ignoring type errors because a mutation may leave a name unused. Throws if
-   * the output for `source` did not change, as the bug would then not be simulated.
-   */
-  async build(source?: string): Promise<void> {
-    const compiled = source?.replace("/src/", "/dist/").replace(/\.ts$/, ".js");
-    const before = compiled === undefined ? undefined : this.#hash(compiled);
-    const compiler = join(this.#root, "node_modules", "typescript", "bin", "tsc");
-    const options = { cwd: this.#root, timeoutMs: buildTimeoutMs };
-    const { output } = await runNode([compiler, "-b", "packages/simulator"], options);
-    const isBuilt = existsSync(join(this.#root, main));
-    if (!isBuilt || (compiled !== undefined && this.#hash(compiled) === before)) {
-      throw new Error(`${source ?? "the simulator"} was not compiled:\n${output}`);
-    }
   }
 
   /** Whether `source` belongs to a package that the simulator depends on. */
@@ -71,12 +53,6 @@ export class Simulator {
       kill();
       process.off("exit", kill);
     }
-  }
-
-  #hash(path: string): string {
-    return createHash("sha256")
-      .update(readFileSync(join(this.#root, path)))
-      .digest("hex");
   }
 }
 

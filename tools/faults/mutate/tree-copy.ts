@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import {
   constants,
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -16,8 +17,18 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { applyMutation, type Mutation } from "./mutation.js";
 
+const singleFile = {
+  noCheck: true,
+  noResolve: true,
+  types: [],
+  composite: false,
+  incremental: false,
+  declaration: false,
+  declarationMap: false,
+};
+
 /**
- * A temporary copy of the working tree whose sources can be mutated safely. Third-party packages
+ * A temporary copy of the built working tree, which can be mutated safely. Third-party packages
  * link to the checkout's. Workspace packages link to the copy's own, so that tests see the
  * mutations.
  */
@@ -31,7 +42,7 @@ export class TreeCopy {
     this.#copySources();
     this.#linkPackages("");
     this.#checkWorkspace();
-    this.#linkPages();
+    this.#copyBuild();
   }
 
   /** Throws if any mutation no longer applies, before hours are spent on the others. */
@@ -41,20 +52,36 @@ export class TreeCopy {
     }
   }
 
-  /** Runs `work` with the mutation applied. */
+  /** Runs `work` with the mutation applied to the source file and its compiled module. */
   async with<T>(mutation: Mutation, work: () => Promise<T>): Promise<T> {
     const path = join(this.root, mutation.file);
-    const source = readFileSync(path, "utf8");
-    writeFileSync(path, applyMutation(source, mutation));
+    const module = join(this.root, mutation.file.replace(/\/src\/(.*)\.ts$/, "/dist/$1.js"));
+    const [source, compiled] = [readFileSync(path, "utf8"), readFileSync(module, "utf8")];
     try {
+      writeFileSync(path, applyMutation(source, mutation));
+      this.#compile(path, dirname(module));
+      if (readFileSync(module, "utf8") === compiled) {
+        throw new Error(`${mutation.name} does not change the compiled ${mutation.file}`);
+      }
       return await work();
     } finally {
       writeFileSync(path, source);
+      writeFileSync(module, compiled);
     }
   }
 
   remove(): void {
     rmSync(this.root, { recursive: true, force: true });
+  }
+
+  /** Compiles one file without checking types, because a mutation may leave a name unused. */
+  #compile(path: string, outDir: string): void {
+    const project = join(this.root, "tsconfig.mutation.json");
+    const compilerOptions = { ...singleFile, rootDir: dirname(path), outDir };
+    const settings = { extends: "./tsconfig.base.json", compilerOptions, files: [path] };
+    writeFileSync(project, JSON.stringify(settings));
+    const compiler = join(this.root, "node_modules", "typescript", "bin", "tsc");
+    execFileSync(process.execPath, [compiler, "-p", project], { stdio: ["ignore", 2, 2] });
   }
 
   /** Copies all files that git does not ignore, including uncommitted changes. */
@@ -86,10 +113,16 @@ export class TreeCopy {
     return /^(?:packages|tools)\b/.test(path) ? join(this.root, path) : target;
   }
 
-  /** Links the console's built assets, which exist only in `dist` and are never mutated. */
-  #linkPages(): void {
-    const pages = join("packages", "console", "dist");
-    symlinkSync(join(this.#from, pages), join(this.root, pages));
+  /** Tests load the modules in `dist`. Processes that they start run `lib`, which has no bug. */
+  #copyBuild(): void {
+    const outputs = readdirSync(join(this.root, "packages")).flatMap((name) => [
+      join("packages", name, "dist"),
+      join("packages", name, "lib"),
+    ]);
+    const filter = (path: string): boolean => !/\.(?:map|d\.ts)$/.test(path);
+    for (const path of [...outputs, "lib", join("tools", "harness", "dist")]) {
+      cpSync(join(this.#from, path), join(this.root, path), { recursive: true, filter });
+    }
   }
 
   /** Checks that every workspace package resolves to the copy. */
