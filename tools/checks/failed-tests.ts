@@ -1,19 +1,19 @@
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import type { Reporter } from "vitest/node";
+import { writeFileSync } from "node:fs";
+import type { Reporter, TestResultSkipped } from "vitest/node";
 import { seed } from "./seed.js";
 
-/** `.ci/run` gives a run in the background its own file. */
-const name = process.env.FAILED_TESTS_FILE ?? "failed-tests.txt";
-const file = join(import.meta.dirname, "..", "..", ".tmp", name);
+/** `.ci/run` sets this prefix for each step. A vitest that a test starts must not inherit it. */
+const report = process.env.STEP_REPORT;
+delete process.env.STEP_REPORT;
 
 /**
- * A vitest reporter that lists the latest run's failures in a file. `.ci/run` repeats them in its
+ * A vitest reporter that lists failed and skipped tests in files. `.ci/run` repeats them in its
  * summary, because CI services often show only the end of a log. It also prints the run's seed.
  */
 export const failedTests: Reporter = {
   onTestRunEnd(modules, unhandledErrors) {
     const lines = unhandledErrors.map((error) => line("unhandled error", error));
+    const skipped: string[] = [];
     for (const module of modules) {
       const path = module.relativeModuleId;
       for (const suite of [module, ...module.children.allSuites()]) {
@@ -22,9 +22,15 @@ export const failedTests: Reporter = {
       for (const test of module.children.allTests("failed")) {
         lines.push(line(`${path} > ${test.fullName}`, test.result().errors?.[0]));
       }
+      for (const test of module.children.allTests("skipped")) {
+        const { note } = test.result() as TestResultSkipped;
+        skipped.push(`${path} > ${test.fullName}${note ? ` (${note})` : ""}\n`);
+      }
     }
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, lines.join(""));
+    if (report !== undefined) {
+      writeFileSync(`${report}.failed`, lines.join(""));
+      writeFileSync(`${report}.skipped`, skipped.join(""));
+    }
     if (lines.length > 0) console.error(`To repeat this run's random tests, set SEED=${seed}`);
   },
 };

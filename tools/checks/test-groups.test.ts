@@ -48,17 +48,21 @@ it("starts only existing files first", () => {
   expect(listPaths()).toEqual(expect.arrayContaining(LONG_FILES));
 });
 
-it("lets only existing files take turns, each in one pair", () => {
-  const files: string[] = TURNS.flat();
-  expect(listPaths().filter((path) => files.includes(path))).toEqual(files.sort());
+it("lets only existing files take turns, each once", () => {
+  expect(listPaths().filter((path) => TURNS.includes(path))).toEqual([...TURNS].sort());
 });
 
-it("CI runs every test command", () => {
-  const script = readText(".ci/run");
-  const steps = script.matchAll(/^(?:step "[^"]*"|start_idle \w+) npm (?:run )?(test\S*)/gm);
-  // CI sets THOROUGH for every step, so that no file runs twice.
-  const tests = Object.keys(scripts).filter((name) => /^test\b(?!:thorough)/.test(name));
-  expect([...steps].map(([, name]) => name)).toEqual(tests);
-  const named = (pattern: RegExp) => [...script.matchAll(pattern)].map(([, name]) => name).sort();
-  expect(named(/^step "[^"]*" await_idle (\w+)$/gm)).toEqual(named(/^start_idle (\w+)/gm));
+it("CI runs every npm script that checks something", () => {
+  const run = [
+    ...readText(".ci/run").matchAll(/\b(?:step|start_early) .* npm (?:run )?([\w:-]+)/g),
+  ];
+  const accountedFor = {
+    steps: run.map(([, name]) => name),
+    setup: ["build", "start", "etcd-reference"],
+    inVerify: ["format:check", "lint", "tidy", "types", "proto:check", "reference:check"],
+    inOtherSteps: ["scenarios", "simulate", "model", "disk-faults", "wine"],
+    generators: ["postprepare", "prepack", "fix", "proto", "reference", "metrics-page", "release"],
+    forPeople: ["cluster", "example:expand", "check-history", "bench:recovery"],
+  };
+  expect(new Set(Object.keys(scripts))).toEqual(new Set(Object.values(accountedFor).flat()));
 });

@@ -1,6 +1,6 @@
 import { isBeforeRelease } from "./before-release.js";
 
-/** True in CI, and under `npm run test:thorough`, which runs every test that imports this module. */
+/** True in CI. Set `THOROUGH` to get the same elsewhere. */
 export const isThorough = process.env.THOROUGH !== undefined;
 
 /**

@@ -8,7 +8,7 @@ import { isBeforeRelease } from "../before-release.js";
 import { type Block, blocksOf } from "../readme/blocks.js";
 import { releaseOnly, skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
-import { nodeBinary } from "./node-binary.mjs";
+import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 import { type PackedPackage, packPackages, publicManifests } from "./pack-packages.js";
 import { PackageRegistry } from "./package-registry.js";
 import { runTool } from "./run-tool.js";
@@ -174,40 +174,46 @@ describe("a program bundled into one file", () => {
   );
 });
 
-describe.runIf(isBeforeRelease).each([22, 24])(`on Node.js %i (${releaseOnly})`, (major) => {
-  it(
-    "runs the examples in the packages' READMEs and can be loaded with require()",
-    async (context) => {
-      const node = await nodeBinary(root, major).catch((error: unknown) => {
-        process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);
-        return context.skip();
-      });
-      const cwd = join(folder, `run-${major}`);
-      mkdirSync(cwd);
-      const main = "node_modules/d-engine/bin/d-engine.js";
-      const dataDir = join(cwd, "server");
-      const operators = `127.0.0.1:${await freePort()}`;
-      const flags = ["--data-dir", dataDir, "--listen", address, "--admin-listen", operators];
-      const cli = join(project.folder, main);
-      const server = new NodeProcess(["start", ...flags], { cli, node });
-      onTestFinished(async () => void (await server.kill("SIGTERM")));
-      await server.ready();
-      for (const example of examples) {
-        const { page, language, code, prints } = example;
-        if (language === "sh") {
-          const env = { ...project.environment(node), D_ENGINE_ENDPOINTS: address };
-          await runTool("sh", ["-ec", code], { cwd: project.folder, env });
-        } else if (example === examples.find((other) => other.page === page)) {
-          const script = join(project.folder, "out", `${fileOf(example)}.js`);
-          expect(await runTool(node, [script], { cwd }), page).toBe(prints);
+describe.runIf(isBeforeRelease).each(NODE_MAJORS.slice(1))(
+  `on Node.js %i (${releaseOnly})`,
+  (major) => {
+    it(
+      "runs the examples in the packages' READMEs and can be loaded with require()",
+      async (context) => {
+        const node = await nodeBinary(root, major).catch((error: unknown) => {
+          process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);
+          return context.skip();
+        });
+        const cwd = join(folder, `run-${major}`);
+        mkdirSync(cwd);
+        const main = "node_modules/d-engine/bin/d-engine.js";
+        const dataDir = join(cwd, "server");
+        const operators = `127.0.0.1:${await freePort()}`;
+        const flags = ["--data-dir", dataDir, "--listen", address, "--admin-listen", operators];
+        const cli = join(project.folder, main);
+        const server = new NodeProcess(["start", ...flags], { cli, node });
+        onTestFinished(async () => void (await server.kill("SIGTERM")));
+        await server.ready();
+        for (const example of examples) {
+          const { page, language, code, prints } = example;
+          if (language === "sh") {
+            const env = { ...project.environment(node), D_ENGINE_ENDPOINTS: address };
+            await runTool("sh", ["-ec", code], { cwd: project.folder, env });
+          } else if (example === examples.find((other) => other.page === page)) {
+            const script = join(project.folder, "out", `${fileOf(example)}.js`);
+            expect(await runTool(node, [script], { cwd }), page).toBe(prints);
+          }
         }
-      }
-      const html = await (await fetch(`http://${operators}`)).text();
-      const [, source] = /<script src="(.*?)"/.exec(html)!;
-      expect((await fetch(`http://${operators}/${source}`)).status).toBe(200);
-      const script = project.write("required.cjs", "require('d-engine').EmbeddedEngine.start.name");
-      await runTool(node, [script]);
-    },
-    timeoutMs,
-  );
-});
+        const html = await (await fetch(`http://${operators}`)).text();
+        const [, source] = /<script src="(.*?)"/.exec(html)!;
+        expect((await fetch(`http://${operators}/${source}`)).status).toBe(200);
+        const script = project.write(
+          "required.cjs",
+          "require('d-engine').EmbeddedEngine.start.name",
+        );
+        await runTool(node, [script]);
+      },
+      timeoutMs,
+    );
+  },
+);

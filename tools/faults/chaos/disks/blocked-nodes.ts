@@ -124,21 +124,18 @@ export const blockedNodes: readonly DiskScenario[] = [
     group: "blocked-nodes",
     name: "the log pipe has no reader",
     needs: [],
-    quick: true,
     run: unreadLog,
   },
   {
     group: "blocked-nodes",
     name: "the disk hangs",
     needs: ["strace"],
-    quick: true,
     run: hangingDisk,
   },
   {
     group: "blocked-nodes",
     name: "the event loop hangs",
     needs: [],
-    quick: false,
     run: hangingLoop,
   },
 ];

@@ -3,9 +3,8 @@ import { sample } from "../../../checks/sample.js";
 import { DISK_SCENARIOS } from "./every-scenario.js";
 import { whyNot } from "./machine.js";
 
-// `npm run disk-faults` also runs the slow scenarios.
 describe("a node process on a faulty disk", () => {
-  for (const { group, name, needs, run } of sample(DISK_SCENARIOS.filter(({ quick }) => quick))) {
+  for (const { group, name, needs, run } of sample(DISK_SCENARIOS, 14)) {
     it(`${group}: ${name}`, async ({ skip }) => {
       const reason = whyNot(needs);
       if (reason !== undefined) {

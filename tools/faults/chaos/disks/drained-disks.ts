@@ -120,27 +120,20 @@ async function jobsFreeSpace(): Promise<string> {
   return `full at ${added.length} jobs; took 16 MiB more ${tookMs} ms after they had run`;
 }
 
-const scenario = (name: string, quick: boolean, run: () => Promise<string>): DiskScenario => ({
+const scenario = (name: string, run: () => Promise<string>): DiskScenario => ({
   group: "disk-drained",
   name,
   needs: ["mount"],
-  quick,
   run,
 });
 
 /** A store fills its own disk, and must get the space of deleted data back by itself. */
 export const drainedDisks: readonly DiskScenario[] = [
-  scenario("a third of the large values is deleted", true, () =>
+  scenario("a third of the large values is deleted", () =>
     deletesFreeSpace(20_000, scatteredThird),
   ),
-  scenario("a third of the small values is deleted", false, () =>
-    deletesFreeSpace(900, scatteredThird),
-  ),
-  scenario("a prefix of large values is deleted", false, () =>
-    deletesFreeSpace(20_000, wholePrefix),
-  ),
-  scenario("a prefix of small values is deleted", false, () =>
-    deletesFreeSpace(900, prefixInParts),
-  ),
-  scenario("the jobs are completed", false, jobsFreeSpace),
+  scenario("a third of the small values is deleted", () => deletesFreeSpace(900, scatteredThird)),
+  scenario("a prefix of large values is deleted", () => deletesFreeSpace(20_000, wholePrefix)),
+  scenario("a prefix of small values is deleted", () => deletesFreeSpace(900, prefixInParts)),
+  scenario("the jobs are completed", jobsFreeSpace),
 ];

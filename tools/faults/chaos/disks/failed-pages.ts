@@ -116,21 +116,17 @@ async function readFails(breakage: Breakage, code: string): Promise<string> {
   return `reported ${code}; served all keys once the disk was sound`;
 }
 
-const scenario = (
-  name: string,
-  needs: Need[],
-  quick: boolean,
-  run: () => Promise<string>,
-): DiskScenario => ({ group: "io-errors", name, needs, quick, run });
+const scenario = (name: string, needs: Need[], run: () => Promise<string>): DiskScenario => ({
+  group: "io-errors",
+  name,
+  needs,
+  run,
+});
 
 export const failedPages: readonly DiskScenario[] = [
-  scenario("syncing a page file fails", ["strace"], false, () =>
-    checkpointFails("fsync,fdatasync"),
-  ),
-  scenario("renaming a root fails", ["strace"], true, () => checkpointFails("rename")),
-  scenario("deleting an old root fails", ["strace"], false, () => checkpointFails("unlink")),
-  scenario("reading a page fails", ["strace"], true, () =>
-    readFails(failingReads, "STORAGE_IO_ERROR"),
-  ),
-  scenario("a bit of a page file flips", [], false, () => readFails(flippedBit, "DATA_CORRUPTION")),
+  scenario("syncing a page file fails", ["strace"], () => checkpointFails("fsync,fdatasync")),
+  scenario("renaming a root fails", ["strace"], () => checkpointFails("rename")),
+  scenario("deleting an old root fails", ["strace"], () => checkpointFails("unlink")),
+  scenario("reading a page fails", ["strace"], () => readFails(failingReads, "STORAGE_IO_ERROR")),
+  scenario("a bit of a page file flips", [], () => readFails(flippedBit, "DATA_CORRUPTION")),
 ];

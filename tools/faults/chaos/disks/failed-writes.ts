@@ -41,17 +41,16 @@ async function failsOnce(nodes: 1 | 3, calls: string): Promise<string> {
   return `exited with code 1; ${load.count} writes acknowledged, none lost`;
 }
 
-const scenario = (name: string, nodes: 1 | 3, calls: string, quick: boolean): DiskScenario => ({
+const scenario = (name: string, nodes: 1 | 3, calls: string): DiskScenario => ({
   group: "io-errors",
   name,
   needs: ["strace"],
-  quick,
   run: () => failsOnce(nodes, calls),
 });
 
 export const failedWrites: readonly DiskScenario[] = [
-  scenario("a log write fails once on the leader", 3, "pwrite64", true),
-  scenario("a log write fails once on a single node", 1, "pwrite64", false),
-  scenario("syncing the next segment fails once", 3, "fsync,fdatasync", false),
-  scenario("a rename fails once", 3, "rename", false),
+  scenario("a log write fails once on the leader", 3, "pwrite64"),
+  scenario("a log write fails once on a single node", 1, "pwrite64"),
+  scenario("syncing the next segment fails once", 3, "fsync,fdatasync"),
+  scenario("a rename fails once", 3, "rename"),
 ];

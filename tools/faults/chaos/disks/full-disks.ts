@@ -177,15 +177,14 @@ async function fullDuringSnapshot(): Promise<string> {
 const scenario = (
   name: string,
   need: "mount" | "strace",
-  quick: boolean,
   run: () => Promise<string>,
-): DiskScenario => ({ group: "disk-full", name, needs: [need], quick, run });
+): DiskScenario => ({ group: "disk-full", name, needs: [need], run });
 
 export const fullDisks: readonly DiskScenario[] = [
-  scenario("a single node's disk is full", "mount", true, fullDisk),
-  scenario("the store fills its disk", "mount", true, storeFillsDisk),
-  scenario("the leader's disk is full", "mount", true, fullLeader),
-  scenario("no space for a snapshot", "mount", false, fullDuringSnapshot),
-  scenario("a restart on a full disk", "mount", false, startOnFullDisk),
-  scenario("a rename fails with ENOSPC", "strace", false, noSpaceAtRename),
+  scenario("a single node's disk is full", "mount", fullDisk),
+  scenario("the store fills its disk", "mount", storeFillsDisk),
+  scenario("the leader's disk is full", "mount", fullLeader),
+  scenario("no space for a snapshot", "mount", fullDuringSnapshot),
+  scenario("a restart on a full disk", "mount", startOnFullDisk),
+  scenario("a rename fails with ENOSPC", "strace", noSpaceAtRename),
 ];

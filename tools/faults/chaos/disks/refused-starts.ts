@@ -55,21 +55,18 @@ export const refusedStarts: readonly DiskScenario[] = [
     group: "refused-starts",
     name: "a directory that is already in use",
     needs: [],
-    quick: false,
     run: inUse,
   },
   {
     group: "refused-starts",
     name: "a directory in a newer format",
     needs: [],
-    quick: false,
     run: newerFormat,
   },
   {
     group: "refused-starts",
     name: "a read-only file system",
     needs: ["mount"],
-    quick: true,
     run: readOnly,
   },
 ];

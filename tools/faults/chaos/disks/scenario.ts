@@ -17,8 +17,6 @@ export interface DiskScenario {
   readonly group: DiskGroup;
   readonly name: string;
   readonly needs: readonly Need[];
-  /** Whether the scenario is short enough for the test suite. */
-  readonly quick: boolean;
   /** Resolves with a short summary, or rejects if a guarantee was broken. */
   run(): Promise<string>;
 }

@@ -49,14 +49,12 @@ export const slowDisks: readonly DiskScenario[] = [
     group: "slow-disks",
     name: "each sync takes 5 s on the leader",
     needs: ["strace"],
-    quick: false,
     run: () => withSlowDisks(1),
   },
   {
     group: "slow-disks",
     name: "each sync takes 5 s on a majority",
     needs: ["strace"],
-    quick: false,
     run: () => withSlowDisks(2),
   },
 ];
