@@ -38,7 +38,6 @@ ${list(ON_REQUEST)}
 
   --compare etcd       also measure the etcd in PATH (npm run etcd-reference builds 3.6), through the
                        npm client etcd3 and, with Go and golang-etcd-server-dev, through its own client
-  --compare antietcd   also measure that npm package; can be combined with etcd
   --compare valkey     in one-machine, also measure the valkey-server in PATH, through ioredis
   --compare sqlite     in one-machine and size-*, also measure better-sqlite3. Install the packages
                        of both with: npm install --prefix bench/peers

@@ -29,9 +29,6 @@ const fullScale: Scale = {
   growthKeys: [1_000, 10_000, 100_000, 1_000_000],
   manyKeys: 1_000_000,
   kills: 100,
-  leases: 10_000,
-  expiries: 100_000,
-  catchUpBytes: 2 ** 30,
   segmentBytes: 64 * 2 ** 20,
   gigabytes: 10,
   millionKeys: 10,
@@ -51,9 +48,6 @@ const quickScale: Scale = {
   growthKeys: [100, 1_000],
   manyKeys: 1_000,
   kills: 2,
-  leases: 100,
-  expiries: 100,
-  catchUpBytes: 16 * 2 ** 20,
   segmentBytes: 4 * 2 ** 20,
   gigabytes: 0.01,
   millionKeys: 0.01,
@@ -111,9 +105,9 @@ export function parseRun(args: readonly string[]): RunSettings {
   });
   const defaults = values.quick ? quick : full;
   const compared = values.compare.flatMap((names) => names.split(","));
-  const unknown = compared.find((name) => !["etcd", "antietcd", "valkey", "sqlite"].includes(name));
+  const unknown = compared.find((name) => !["etcd", "valkey", "sqlite"].includes(name));
   if (unknown !== undefined) {
-    throw new RangeError(`--compare must be etcd, antietcd, valkey or sqlite, got "${unknown}"`);
+    throw new RangeError(`--compare must be etcd, valkey or sqlite, got "${unknown}"`);
   }
   const number = (name: "repetitions" | "seconds") =>
     values[name] === undefined ? defaults[name] : positive(name, values[name]);
@@ -130,7 +124,6 @@ export function parseRun(args: readonly string[]): RunSettings {
     compare: {
       etcd: compared.includes("etcd"),
       etcdLoad: values["etcd-load"],
-      antietcd: compared.includes("antietcd"),
       valkey: compared.includes("valkey"),
       sqlite: compared.includes("sqlite"),
       baseline: values.baseline === undefined ? undefined : builtCheckout(values.baseline),

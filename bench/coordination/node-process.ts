@@ -1,4 +1,4 @@
-/** The child process that runs a node for the watch and lease benchmarks. */
+/** The child process that runs a node for the watch and growth benchmarks. */
 import { setTimeout as pause } from "node:timers/promises";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { connect } from "d-engine/client";
@@ -6,12 +6,9 @@ import { answerRequests } from "../asked-process.js";
 import { nthKey, ScratchKeys } from "../load/keys.js";
 import { memoryInUse } from "../load/memory.js";
 import { PutLoad } from "../load/put-load.js";
-import { expire } from "./expiry.js";
 import { fanOut } from "./fan-out.js";
-import { lockRounds } from "./lock-rounds.js";
 import type {
   FanOut,
-  LockRounds,
   NodeAnswer,
   NodeRequest,
   NodeSetup,
@@ -24,7 +21,6 @@ const readyTimeoutMs = 30_000;
 /** Generous, so that calls do not time out on a busy machine. */
 const requestTimeoutMs = 30_000;
 const fillBatchSize = 1000;
-const heldTtlMs = 30_000;
 
 class MeasuredNode {
   readonly #engine: EmbeddedEngine;
@@ -70,16 +66,6 @@ class MeasuredNode {
         return {};
       case "fanOut":
         return { fanOut: await this.#fanOut(request.remote, request.readers) };
-      case "locks":
-        return { locks: await this.#locks(request.remote, request.rounds) };
-      case "hold":
-        await this.#hold(request.leases);
-        return {};
-      case "expire": {
-        const { expiries, callers } = request;
-        const startLoad = () => this.#load(callers);
-        return { expiry: await expire(this.#client, expiries, startLoad) };
-      }
       case "close":
         await this.#watchers?.close();
         await this.#engine.close();
@@ -126,10 +112,6 @@ class MeasuredNode {
     return this.#through(remote, (reader) => fanOut(this.#client, reader, readers));
   }
 
-  #locks(remote: boolean, rounds: number): Promise<LockRounds> {
-    return this.#through(remote, (client) => lockRounds(client, rounds));
-  }
-
   /** Calls `use` with the embedded client, or with a remote client over loopback. */
   async #through<T>(remote: boolean, use: (client: EngineClient) => Promise<T>): Promise<T> {
     if (!remote) return await use(this.#client);
@@ -137,14 +119,6 @@ class MeasuredNode {
     if (address === undefined) throw new Error("the node is not listening");
     await using client = await connect([address], { readyTimeoutMs });
     return await use(client);
-  }
-
-  /** Grants leases that the client keeps alive until the process exits. */
-  async #hold(leases: number): Promise<void> {
-    for (let held = 0; held < leases; held += fillBatchSize) {
-      const length = Math.min(fillBatchSize, leases - held);
-      await Promise.all(Array.from({ length }, () => this.#client.grantLease(heldTtlMs)));
-    }
   }
 }
 

@@ -9,9 +9,6 @@ export type NodeRequest =
   | ({ readonly kind: "watch" } & WatchersWanted)
   | { readonly kind: "unwatch" }
   | { readonly kind: "fanOut"; readonly remote: boolean; readonly readers: number }
-  | { readonly kind: "locks"; readonly remote: boolean; readonly rounds: number }
-  | { readonly kind: "hold"; readonly leases: number }
-  | ({ readonly kind: "expire" } & ExpiryOptions)
   | { readonly kind: "close" };
 
 export interface NodeSetup {
@@ -34,12 +31,6 @@ export interface WatchersWanted {
 
 export type WatchedKeys = "put" | "others";
 
-export interface ExpiryOptions {
-  readonly callers: number;
-  /** The number of keys that expire at about the same time. */
-  readonly expiries: number;
-}
-
 /** Timings of one put to a watched key, in milliseconds from its start. */
 export interface FanOutRound {
   /** Time until the put resolved. */
@@ -54,31 +45,11 @@ export interface FanOut {
   readonly promisesMs: number;
 }
 
-/** The duration of each round, in milliseconds. */
-export interface LockRounds {
-  /** Acquiring and releasing an uncontended lock. */
-  readonly lockMs: readonly number[];
-  /** Two sequential puts. */
-  readonly putsMs: readonly number[];
-}
-
-export interface Expiry {
-  /** The put load before the deadline (`quiet`) and while keys expire (`during`). */
-  readonly quiet: LoadWindow;
-  readonly during: LoadWindow;
-  /** Time from the first delete event to the last. */
-  readonly spanMs: number;
-  /** Time from the last deadline to the last delete event. */
-  readonly lateMs: number;
-}
-
 export interface NodeAnswer {
   readonly load?: LoadWindow;
   /** Memory per watcher, in response to `watch`. */
   readonly bytesPerWatcher?: number;
   readonly fanOut?: FanOut;
-  readonly locks?: LockRounds;
-  readonly expiry?: Expiry;
 }
 
 export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;

@@ -5,8 +5,6 @@ import type { LoadFigures } from "./load.js";
 export interface EventLoad {
   /** All watchers watch the same key, so each put yields this many events. */
   readonly watchers: number;
-  /** Whether each put waits until all watchers have received the one before. */
-  readonly inStep?: boolean;
   readonly durationMs: number;
   readonly valueBytes: number;
 }
@@ -17,7 +15,7 @@ const putsAheadMax = 16;
 /** Puts to a watched key as fast as the watchers keep up, then waits for the last events. */
 export async function runEvents(
   client: EngineClient,
-  { watchers, inStep, durationMs, valueBytes }: EventLoad,
+  { watchers, durationMs, valueBytes }: EventLoad,
 ): Promise<LoadFigures> {
   const key = new TextEncoder().encode("event");
   const value = new Uint8Array(valueBytes).fill(0x76);
@@ -30,7 +28,7 @@ export async function runEvents(
     const startedMs = performance.now();
     let puts = 0;
     for (; performance.now() - startedMs < durationMs; puts++) {
-      await opened.reached((puts - (inStep ? 0 : putsAheadMax)) * watchers);
+      await opened.reached((puts - putsAheadMax) * watchers);
       await client.put(key, value);
     }
     await opened.reached(puts * watchers);

@@ -4,17 +4,17 @@ export type Operation = (typeof OPERATIONS)[number];
 
 /**
  * A closed loop (`callers` that each await their response), an open loop (a fixed rate
- * `perSecond`), or events delivered to `watchers`. With `inStep`, each put waits until all watchers have the one before.
+ * `perSecond`), or events delivered to `watchers`.
  */
 export type Load =
   | { readonly operation: Operation; readonly callers: number }
   | { readonly operation: Operation; readonly perSecond: number }
-  | { readonly operation: "event"; readonly watchers: number; readonly inStep?: boolean };
+  | { readonly operation: "event"; readonly watchers: number };
 
 /** Returns a label such as `put, 1000 callers` or `put, 10000 each second`. */
 export function describeLoad(load: Load): string {
   if (load.operation === "event") {
-    return `events to ${load.watchers} watchers of a key${load.inStep ? ", one put at a time" : ""}`;
+    return `events to ${load.watchers} watchers of a key`;
   }
   if (load.operation === "local") return "local read";
   const read = load.operation === "put" ? "put" : `${load.operation} read`;

@@ -55,21 +55,6 @@ export const events: Scenario = {
   },
 };
 
-/** Like `events`, on three nodes and for both of our APIs, with a writer that waits for the watchers. */
-export const eventsInStep: Scenario = {
-  title: "Events to many watchers of a key, three nodes, one put at a time",
-  beside,
-  run: async (context) => {
-    const load = {
-      operation: "event",
-      watchers: context.scale.eventWatchers,
-      inStep: true,
-    } as const;
-    const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-    return await compare(context, 3, ["client", "etcd's client"], [load], { takes });
-  },
-};
-
 /** Compares our etcd API with etcd itself, both through etcd's client. */
 function programsForEtcd(nodes: 1 | 3): Scenario {
   const where = nodes === 1 ? "one node" : "three nodes";
@@ -124,7 +109,7 @@ async function compare(
   const inside = possible.filter((way) => !isRemoteSubject(way));
   await using embedded = await start("embedded", inside);
   await using servers = await start("servers", possible.filter(isRemoteSubject));
-  const compared = { ...context, compare: { ...context.compare, etcdLoad, antietcd: false } };
+  const compared = { ...context, compare: { ...context.compare, etcdLoad } };
   await using others = await Others.start(compared, size);
   const systems = [embedded, servers, ...others.systems].filter((system) => system !== undefined);
   const measurements = await compareLoads(systems, loads, context, { ...options, isCounted: true });

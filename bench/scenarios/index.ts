@@ -2,16 +2,11 @@ import { sizeCached } from "../size/size-cached.js";
 import { sizeDelete, sizeIdle, sizeRandom, sizeWrites } from "../size/size-loads.js";
 import { sizeStart } from "../size/size-start.js";
 import { backupHour, backupRates, backupRestore } from "./backup.js";
-import { callers, etcdClient, etcdClientAlone, events, eventsInStep } from "./callers.js";
-import { catchUp } from "./catch-up.js";
+import { callers, etcdClient, etcdClientAlone, events } from "./callers.js";
 import { client, cluster, reads } from "./cluster.js";
-import { distance } from "./distance.js";
 import { failover } from "./failover.js";
 import { growth } from "./growth.js";
-import { history } from "./history.js";
 import { idle } from "./idle.js";
-import { leases } from "./leases.js";
-import { locks } from "./locks.js";
 import { oneMachine } from "./one-machine.js";
 import { phases } from "./phases.js";
 import type { Scenario } from "./scenario.js";
@@ -38,12 +33,6 @@ export const SCENARIOS = {
   failover,
   phases,
   idle,
-  locks,
-  leases,
-  history,
-  "catch-up": catchUp,
-  distance,
-  "events-in-step": eventsInStep,
   "backup-rates": backupRates,
   "backup-hour": backupHour,
   "backup-restore": backupRestore,
@@ -64,12 +53,6 @@ export const SIZE_SCENARIOS = (Object.keys(SCENARIOS) as ScenarioName[]).filter(
 
 /** Scenarios that run only when named on the command line. */
 export const ON_REQUEST: readonly ScenarioName[] = [
-  "locks",
-  "leases",
-  "history",
-  "catch-up",
-  "distance",
-  "events-in-step",
   "backup-rates",
   "backup-hour",
   "backup-restore",

@@ -21,7 +21,6 @@ export interface Comparisons {
   readonly etcd: boolean;
   /** The path of the compiled Go load generator. If unset, it is built from source. */
   readonly etcdLoad: string | undefined;
-  readonly antietcd: boolean;
   readonly valkey: boolean;
   readonly sqlite: boolean;
   /** The absolute path of another built checkout of d-engine. */
@@ -43,9 +42,6 @@ export interface Scale {
   /** The key count for the snapshot scenario. */
   readonly manyKeys: number;
   readonly kills: number;
-  readonly leases: number;
-  readonly expiries: number;
-  readonly catchUpBytes: number;
   /** The log segment size. */
   readonly segmentBytes: number;
   /** The two largest stores of `size-start`, and the fraction of them that the peers get. */

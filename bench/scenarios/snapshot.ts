@@ -41,7 +41,7 @@ async function freeze(context: ScenarioContext, dataDir: string): Promise<Freeze
   const { scale, valueBytes, repetitions, progress } = context;
   const { manyKeys: keys } = scale;
   return await withProcess("node", async (node) => {
-    await node.ask({ kind: "start", setup: { dataDir, nodeId: 1 } });
+    await node.ask({ kind: "start", dataDir });
     progress(`writing ${keys} keys`);
     await node.ask({ kind: "fill", keys, valueBytes });
     const samples: FreezeSample[] = [];

@@ -18,9 +18,7 @@ export type Target =
       readonly isServer?: boolean;
     }
   | { readonly kind: "client"; readonly endpoints: readonly string[] }
-  | { readonly kind: "etcd3"; readonly endpoint: string }
-  /** In-process antietcd. Without `file`, it keeps data only in memory. */
-  | { readonly kind: "antietcd"; readonly file?: string };
+  | { readonly kind: "etcd3"; readonly endpoint: string };
 
 /** Requests to a load process, handled one at a time. `open` must come first. */
 export type LoadRequest =

@@ -10,7 +10,6 @@ import type { Operation } from "../load/load.js";
 import { oneByteString, RawLimit } from "../raw/raw-limit.js";
 import { RawLog } from "../raw/raw-log.js";
 import type { Target } from "./load-requests.js";
-import { openAntietcd } from "./open-antietcd.js";
 
 /** A profile by module needs the workspace build; see `startLoadProcess`. */
 const { EmbeddedEngine } = process.execArgv.includes("--conditions=d-engine-modules")
@@ -46,8 +45,6 @@ export function openTarget(target: Target, valueBytes: number): Promise<Opened> 
       return openClient(target.endpoints);
     case "etcd3":
       return openEtcd(target.endpoint);
-    case "antietcd":
-      return openAntietcd(target.file);
   }
 }
 

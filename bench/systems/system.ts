@@ -16,9 +16,7 @@ export type SubjectName =
   | "Go's gRPC"
   | "etcd's client"
   | "etcd, own client"
-  | "etcd, etcd3"
-  | "antietcd, durable"
-  | "antietcd, in memory";
+  | "etcd, etcd3";
 
 /** A system's nodes and the processes that generate load on them. */
 export interface System extends AsyncDisposable {

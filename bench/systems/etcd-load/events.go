@@ -33,12 +33,9 @@ func (l *loader) runEvents(asked request) figures {
 	}
 	started := time.Now()
 	until := started.Add(time.Duration(asked.DurationMs * float64(time.Millisecond)))
-	puts, ahead := 0, putsAhead
-	if asked.InStep {
-		ahead = 0
-	}
+	puts := 0
 	for ; time.Now().Before(until); puts++ {
-		reached(puts - ahead)
+		reached(puts - putsAhead)
 		check(l.stores[0].put(key, l.value))
 	}
 	reached(puts)

@@ -37,9 +37,7 @@ type request struct {
 	Callers   int
 	PerSecond float64
 	// Watchers is the number of watchers on one key.
-	Watchers int
-	// InStep makes each put wait until all watchers have received the one before.
-	InStep     bool
+	Watchers   int
 	DurationMs float64
 }
 
