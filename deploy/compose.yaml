@@ -1,4 +1,4 @@
-# Three d-engine nodes on one machine, for trying things out. Build the image as docs/deployment.md says, and run:
+# Three d-engine nodes on one machine, for trying things out. Build the image as docs/deploy-a-cluster.md says, and run:
 #
 #   docker compose -f deploy/compose.yaml up -d
 name: d-engine

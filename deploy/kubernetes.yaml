@@ -1,4 +1,4 @@
-# Runs three d-engine nodes on Kubernetes 1.32 or newer. docs/deployment.md explains what to prepare and what to change.
+# Runs three d-engine nodes on Kubernetes 1.32 or newer. docs/deploy-a-cluster.md explains what to prepare and what to change.
 apiVersion: v1
 kind: Service
 metadata:

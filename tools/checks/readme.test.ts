@@ -6,7 +6,7 @@ import { Rehearsal } from "./readme/rehearsal.js";
 import { skipUntilRelease } from "./release-only.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
-/** Set `EXAMPLES=docs/recipes.md,README.md` to check only those pages. */
+/** Set `EXAMPLES=docs/locks-and-leaders.md,README.md` to check only those pages. */
 const only = process.env.EXAMPLES?.split(",");
 const blocks = readBlocks(listPages().filter((path) => only?.includes(path) ?? true));
 /** The number of parallel lanes for running examples: one per CI processor. */

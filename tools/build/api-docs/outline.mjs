@@ -97,7 +97,7 @@ process, and \`connect\` returns a client for a server or a cluster. Both are an
     specifier: "d-engine/coordination",
     introduction: `These functions let several processes share data and divide work. Each takes a [client](client.md#engineclient) as its
 first argument, and works on one machine and in a cluster. The guides are [Records](../records.md),
-[Schedules](../schedules.md) and [Recipes](../recipes.md).`,
+[Schedules](../schedules.md) and [Locks and leaders](../locks-and-leaders.md).`,
     imports: ["records", "runAsLeader", "schedule", "transact", "withLock"],
     first: [
       section("Store data", "records Records transact Transaction TransactionRecords"),

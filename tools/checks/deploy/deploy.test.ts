@@ -137,7 +137,7 @@ describe("deploy/d-engine.service", () => {
     expect(settings.get("cluster.node_id")).toBe(2);
     const [data, backups] = entryOf("StateDirectory").split(" ");
     expect(settings.get("server.data_dir")).toBe(`/var/lib/${data}`);
-    expect(readText("docs/deployment.md")).toContain(`\`/var/lib/${backups}\``);
+    expect(readText("docs/deploy-a-cluster.md")).toContain(`\`/var/lib/${backups}\``);
     const never = entryOf("RestartPreventExitStatus").split(" ").map(Number);
     expect(never).toEqual([EXIT.usage, EXIT.final]);
   });

@@ -15,7 +15,7 @@ export function readBlocks(pages: readonly string[]): Block[] {
 
 /** Returns the programs that open the guides to jobs, records, schedules and locks. */
 export function openingPrograms(): Block[] {
-  return ["jobs", "records", "schedules", "recipes"].map((name) => {
+  return ["jobs", "records", "schedules", "locks-and-leaders"].map((name) => {
     const [block] = readBlocks([`docs/${name}.md`]);
     if (block?.language !== "js" || block.prints === undefined) {
       throw new Error(`docs/${name}.md must open with a \`js run\` block and its output`);
