@@ -7,7 +7,7 @@ import { getEventListeners } from "node:events";
  */
 export class RunSignal {
   readonly #controller = new AbortController();
-  readonly #symbols = Object.getOwnPropertySymbols(this.signal).length;
+  readonly #symbols = symbolsInUse(this.signal);
   #wasNoticed = false;
 
   get signal(): AbortSignal {
@@ -27,7 +27,7 @@ export class RunSignal {
     if (this.isAborted) return;
     const { signal } = this;
     // `AbortSignal.any` adds no listener. It keeps its signals in a symbol property of the source.
-    const hasDependents = Object.getOwnPropertySymbols(signal).length > this.#symbols;
+    const hasDependents = symbolsInUse(signal) > this.#symbols;
     this.#wasNoticed = hasDependents || getEventListeners(signal, "abort").length > 0;
     this.#controller.abort(reason);
     for (const name of ["aborted", "reason", "throwIfAborted"]) {
@@ -40,4 +40,10 @@ export class RunSignal {
       });
     }
   }
+}
+
+/** Node.js 26 creates the properties in advance, and earlier versions when they are needed. */
+function symbolsInUse(signal: AbortSignal): number {
+  const isSet = (symbol: symbol): boolean => Reflect.get(signal, symbol) !== undefined;
+  return Object.getOwnPropertySymbols(signal).filter(isSet).length;
 }
