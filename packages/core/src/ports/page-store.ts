@@ -98,6 +98,8 @@ export interface PagedState extends ChangedPages {
         readonly headroomBytes?: number;
         /** Measures the space that the reserve is a part of. Blocks that only root may use are not. */
         freeBytes?(): number | undefined;
+        /** Brings `isFull` and `headroomBytes` up to date. */
+        measure?(): void;
       }
     | undefined;
   /** Figures for metrics. The state's files have `fileBytes`, of which `liveBytes` are in use. */

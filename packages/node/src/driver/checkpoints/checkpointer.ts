@@ -84,15 +84,21 @@ export class Checkpointer {
   /** Whether applying must wait, so that changed pages stay bounded and can be written. */
   get holdsApply(): boolean {
     const { isWithinEntry } = this.#setup;
+    const pressure = this.#pressure;
+    // Only a checkpoint frees files, and it needs the end of the entry.
+    if (pressure.awaitsUnusedFiles && !isWithinEntry()) return true;
     if (this.#failure !== undefined)
       return this.#changedShare >= changedLimits.failing && !this.#keepsInMemory;
-    const pressure = this.#pressure;
-    const needsSpace = pressure.awaitsUnusedFiles || (pressure.isTight && this.#task !== undefined);
-    // Only a checkpoint frees files, and it needs the end of the entry.
+    const needsSpace = this.#needsRoot || (pressure.isTight && this.#task !== undefined);
     if (needsSpace && !isWithinEntry()) return true;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.
     return this.#changedShare >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
+  }
+
+  /** A flush frees no file, so one long entry after another could use up a full disk. */
+  get #needsRoot(): boolean {
+    return this.#hasLoosePages && this.#pressure.isFull && !this.#isClosed;
   }
 
   get #changedShare(): number {
@@ -229,7 +235,7 @@ export class Checkpointer {
     const isFull = state.changedBytes >= state.changedBytesMax && stateMachine.lastApplied > 0;
     if (!pages.isConverted && !this.#wantsConversion) {
       if (isFull || isAsked || this.#isWanted) return this.#flush();
-    } else if (isAsked || isFull || this.#isWanted || this.#wantsConversion) {
+    } else if (isAsked || isFull || this.#isWanted || this.#wantsConversion || this.#needsRoot) {
       if (!isWithinEntry()) return this.#checkpoint();
       this.#isRootless = isFull;
       return isFull ? this.#flush() : undefined;
@@ -322,8 +328,8 @@ export class Checkpointer {
         logger.info("the data directory now has format 2, which older releases cannot open");
       }
       this.#wantsConversion = false;
-      if (!hasState) return;
       this.#hasLoosePages = false;
+      if (!hasState) return;
       budget.covered(mark);
       onDurable();
     });
@@ -348,6 +354,8 @@ export class Checkpointer {
 
   async #written(write: () => Promise<void>): Promise<void> {
     await write();
+    // Admission counts only the bytes of commands, and deleting a range writes far more than those.
+    this.#setup.state.disk?.measure?.();
     this.#failure = undefined;
     this.#lackedSpace = false;
     this.#backOff.succeeded();

@@ -4,6 +4,7 @@ import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
 import { DiskReserve, NO_QUOTA } from "@d-engine/kv/internal";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
+import { Prng } from "../../../../core/test/random/prng.js";
 import { Counters } from "../metrics/metrics.js";
 import type { BudgetMark } from "../snapshots/log-budget.js";
 import { put, utf8 } from "../testing/commands.js";
@@ -40,6 +41,7 @@ class Bed {
   };
   readonly checkpointer: Checkpointer;
   keys = 0;
+  keptRevisions = 0;
   isWithinEntry = false;
   /** The longest time for which applying was held. */
   heldTicks = 0;
@@ -55,7 +57,7 @@ class Bed {
       configuration: { current: { logId: LOG_ORIGIN, members, outgoingVoters: undefined } },
       isWithinEntry: () => this.isWithinEntry,
       resumeApply: () => undefined,
-      onDurable: () => this.disk.measure(),
+      onDurable: () => undefined,
       failed: (error) => expect.unreachable(String(error)),
     });
   }
@@ -67,8 +69,8 @@ class Bed {
     return bed;
   }
 
-  /** Applies a command as soon as the checkpointer allows it. */
-  async apply(command: Uint8Array): Promise<void> {
+  /** Applies a command as soon as the checkpointer allows it. A long one lets it work before the end. */
+  async apply(command: Uint8Array, isLong = false): Promise<void> {
     const { store, checkpointer } = this;
     for (let ticks = 0; checkpointer.holdsApply; ticks++) {
       expect(ticks, "the ticks for which applying was held").toBeLessThan(heldTicksMax);
@@ -78,8 +80,15 @@ class Bed {
         : this.ticks(1));
     }
     store.apply((store.lastApplied + 1) as LogIndex, command);
-    if (store.revision > store.oldestRevision) {
-      const compact = kv({ kind: "compact", revision: store.revision });
+    if (isLong) {
+      this.isWithinEntry = true;
+      checkpointer.check();
+      await this.clock.turn();
+      this.isWithinEntry = false;
+    }
+    const revision = store.revision - this.keptRevisions;
+    if (revision > store.oldestRevision) {
+      const compact = kv({ kind: "compact", revision });
       store.apply((store.lastApplied + 1) as LogIndex, compact);
     }
     checkpointer.check();
@@ -136,6 +145,50 @@ describe("A checkpointer on a full disk", () => {
     await bed.ticks(24);
     expect(bed.counters.checkpointsFailed).toBe(0);
     expect(bed.disk.isFull).toBe(false);
+  });
+
+  it.each([22, 30, 60])(
+    "always has space for a checkpoint while ranges are deleted one after another (seed %i)",
+    async (seed) => {
+      const bed = await Bed.full();
+      const random = new Prng(seed);
+      const [length, longShare, tickShare] = [
+        random.int(20, 170),
+        random.next(),
+        random.next() / 8,
+      ];
+      bed.keptRevisions = random.int(0, 8);
+      for (let from = 0; from < bed.keys; from += length) {
+        const [key, rangeEnd] = [utf8(keyOf(from)), utf8(keyOf(from + length))];
+        await bed.apply(kv({ kind: "deleteRange", key, rangeEnd }), random.next() < longShare);
+        bed.store.paged.forest.space.freeze();
+        if (random.next() < tickShare) await bed.ticks(1);
+      }
+      await bed.ticks(40);
+      expect([bed.counters.checkpointsFailed, bed.disk.isFull]).toEqual([0, false]);
+    },
+  );
+
+  it("takes a checkpoint between two long entries", async () => {
+    const bed = await Bed.full();
+    bed.pages.sizeBytes -= MIB / 8;
+    await bed.apply(put("large", "v".repeat(MIB / 4)), true);
+    const { lastApplied } = bed.store;
+    await bed.apply(put("next", ""));
+    expect([bed.pages.newest?.index, bed.heldTicks]).toEqual([lastApplied, 0]);
+  });
+
+  it("waits for the files that views keep, even after a checkpoint has failed", async () => {
+    const bed = await Bed.full();
+    bed.store.paged.forest.space.freeze();
+    await bed.apply(kv({ kind: "deleteRange", key: utf8("k/"), rangeEnd: utf8(keyOf(1_000)) }));
+    await bed.ticks(2);
+    bed.pages.sizeBytes = bed.pages.bytes;
+    bed.store.apply((bed.store.lastApplied + 1) as LogIndex, put("next", ""));
+    bed.checkpointer.request();
+    await bed.ticks(1);
+    expect(bed.counters.checkpointsFailed).toBeGreaterThan(0);
+    expect(bed.checkpointer.holdsApply).toBe(true);
   });
 
   it("resumes applying if a download keeps the files for too long", async () => {

@@ -12,6 +12,7 @@ export class SizedPages implements PageStore {
   created = 0;
   readonly #files = new Map<number, Buffer>();
   #rooted: readonly number[] = [];
+  #lastRooted = 0;
 
   constructor(sizeBytes: number) {
     this.sizeBytes = sizeBytes;
@@ -19,6 +20,11 @@ export class SizedPages implements PageStore {
 
   get bytes(): number {
     return [...this.#files.values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  get unusedBytes(): number {
+    const files = this.#unused((file) => file > this.#lastRooted);
+    return files.reduce((sum, file) => sum + this.#files.get(file)!.length, 0);
   }
 
   freeBytes(): number {
@@ -46,6 +52,7 @@ export class SizedPages implements PageStore {
   async publish(lastIncluded: LogId, files: readonly number[]): Promise<void> {
     this.newest = lastIncluded;
     this.#rooted = files;
+    this.#lastRooted = this.created;
   }
 
   read(file: number, offset: number, target: Uint8Array): boolean {
