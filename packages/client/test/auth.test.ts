@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Attempts } from "../../server/src/auth/attempts.js";
 import { hashPassword } from "../../server/src/auth/password.js";
 import { newLongLivedToken } from "../../server/src/auth/token.js";
-import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
+import { startGrpcServer } from "../../server/src/services/grpc-server.js";
 import { addUsers, authChange, type GivenChange } from "../../server/test/auth-changes.js";
 import { type KvServer, startKvServer } from "./kv-server.js";
 

@@ -7,7 +7,7 @@ import {
   type GrpcServer,
   type GrpcServerOptions,
   startGrpcServer,
-} from "../../server/src/wire/grpc-server.js";
+} from "../../server/src/services/grpc-server.js";
 
 /** A real node with in-memory storage, served over gRPC on a local port. */
 export interface KvServer extends AsyncDisposable {

@@ -1,7 +1,7 @@
 import { EngineError, nodeId } from "@d-engine/core";
 import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type GrpcServer, startGrpcServer } from "../../server/src/wire/grpc-server.js";
+import { type GrpcServer, startGrpcServer } from "../../server/src/services/grpc-server.js";
 import { MapNode, type SharedState, sharedState } from "../../server/test/map-node.js";
 import { connect, type EngineClient, probeEndpoints, type RemoteClient } from "../src/index.js";
 import { TcpProxy } from "./tcp-proxy.js";

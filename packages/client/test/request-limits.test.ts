@@ -3,7 +3,7 @@ import { session } from "@d-engine/proto";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import { pathOf } from "@d-engine/rpc";
 import { expect, it, onTestFinished } from "vitest";
-import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
+import { startGrpcServer } from "../../server/src/services/grpc-server.js";
 import { MapNode, sharedState } from "../../server/test/map-node.js";
 import { nodeChannel, socketPorts } from "../src/connections/default-ports.js";
 import { isProxied, NO_LIMITS } from "../src/connections/request-limits.js";

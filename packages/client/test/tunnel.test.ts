@@ -2,7 +2,7 @@ import { EngineError, type Member } from "@d-engine/core";
 import { freePort } from "@d-engine/harness";
 import { Http2Channel } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type GrpcServer, startGrpcServer } from "../../server/src/wire/grpc-server.js";
+import { type GrpcServer, startGrpcServer } from "../../server/src/services/grpc-server.js";
 import {
   MapNode,
   publishMembers,

@@ -23,15 +23,16 @@ import { Attempts } from "./auth/attempts.js";
 import { BackupTap } from "./backups/backup-tap.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
 import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.js";
+import { forgetPendingJoin, pendingInstanceId } from "./bootstrap/pending-join.js";
+import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
+import { DiskSpace } from "./disk-space.js";
 import {
   checkDefaultAddress,
   checkListening,
   isUnjoined,
   type StoredMember,
-} from "./bootstrap/directory-fit.js";
-import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
+} from "./join/directory-fit.js";
 import { checkMemberJoin } from "./join/join-target.js";
-import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { hasOlderProcesses } from "./local/older-processes.js";
@@ -39,10 +40,9 @@ import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
 import { damageReporter } from "./observability/damage-reporter.js";
-import { DiskSpace } from "./observability/disk-space.js";
-import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
+import type { ResolvedSettings } from "./settings/options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 import {
   defaultCacheBytes,

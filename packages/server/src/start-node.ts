@@ -25,18 +25,18 @@ import {
 import type { DamageReporter, LogTap } from "@d-engine/node/internal";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
 import type { DirectoryClaim } from "@d-engine/storage/internal";
-import type { Listening } from "./bootstrap/directory-fit.js";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
+import type { Listening } from "./join/directory-fit.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
 import { rejoinInitialMember } from "./join/rejoin-initial-member.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
 import { Diagnostics } from "./observability/diagnostics.js";
-import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
 import { removeScratch } from "./repair/remove-scratch.js";
 import { handshakeProblem, loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity, type TlsUse } from "./security/node-security.js";
+import type { JoinSettings, ResolvedSettings } from "./settings/options.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
 

@@ -2,7 +2,7 @@ import { nodeClock } from "@d-engine/storage";
 import { EventLog } from "../../node/src/watch/testing/event-log.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../../node/src/watch/watch-bounds.js";
 import { WatchHub } from "../../node/src/watch/watch-hub.js";
-import type { GrpcServerOptions } from "../src/wire/grpc-server.js";
+import type { GrpcServerOptions } from "../src/services/grpc-server.js";
 import { startTestServer, type TestServer } from "./test-server.js";
 
 export interface WatchedServer extends TestServer {

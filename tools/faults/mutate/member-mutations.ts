@@ -91,7 +91,7 @@ export const memberMutations: readonly Mutation[] = [
   {
     name: "clients-not-told-of-new-members",
     breaks: "idle clients follow a cluster whose members are replaced",
-    file: `${server}/wire/grpc-server.ts`,
+    file: `${server}/services/grpc-server.ts`,
     find: "for (const server of servers) server.announceMembers();",
     replace: "void servers;",
     tests: replacedCluster,

@@ -197,10 +197,10 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "young-generation-of-node-20",
     breaks: "the memory limit fits the heap layout of Node.js 24",
-    file: `${server}/settings/memory-limits.ts`,
+    file: `${server}/memory-limits.ts`,
     find: "(nodeMajor > 22 ? 4 : 1)",
     replace: "1",
-    tests: [`${server}/settings/memory-limits.test.ts`],
+    tests: [`${server}/memory-limits.test.ts`],
   },
   {
     name: "request-decoded-uncounted",

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseLocation, readAccount } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
-import { resolveSettings } from "../options.js";
+import { resolveSettings } from "../settings/options.js";
 
 describe("the backup settings", () => {
   it.each([

@@ -2,7 +2,7 @@ import type { BackupScheduler } from "@d-engine/backup/internal";
 import type { LogIndex } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
 import type { LogHold, LogTap } from "@d-engine/node/internal";
-import type { DiskSpace } from "../observability/disk-space.js";
+import type { DiskSpace } from "../disk-space.js";
 
 /** How much log a store with a smaller snapshot keeps for a target that is out of reach. */
 const holdBytes = 256 * 2 ** 20;

@@ -42,7 +42,7 @@ import {
   parseInitialCluster,
 } from "../bootstrap/initial-cluster.js";
 import { ownNodeId } from "../bootstrap/own-member.js";
-import { DiskSpace } from "../observability/disk-space.js";
+import { DiskSpace } from "../disk-space.js";
 import { diskQuota, pageSizes, QUOTA_DEFAULTS } from "../settings/store-quota.js";
 import {
   counting,

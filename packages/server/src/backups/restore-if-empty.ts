@@ -16,7 +16,7 @@ import {
   naming,
   type OwnedDirectory,
 } from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../options.js";
+import type { ResolvedSettings } from "../settings/options.js";
 import { restoreLatest } from "./restore-latest.js";
 import { loggedProgress } from "./restore-progress.js";
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { resolveSettings } from "../options.js";
+import { resolveSettings } from "../settings/options.js";
 import { parseInitialCluster } from "./initial-cluster.js";
 import { ownNodeId, thisHost } from "./own-member.js";
 

@@ -2,11 +2,11 @@
 import { EngineError, silentLogger } from "@d-engine/core";
 import { isSameAddress } from "@d-engine/node";
 import { clusterAt } from "@d-engine/node/internal";
-import { isUnjoined, type StoredMember } from "../bootstrap/directory-fit.js";
-import { ENGINE_DEFAULTS, type ResolvedSettings } from "../options.js";
 import { ProcessRef } from "../process-ref.js";
 import { NodeSecurity } from "../security/node-security.js";
+import { ENGINE_DEFAULTS, type ResolvedSettings } from "../settings/options.js";
 import { joinTransport } from "../start-node.js";
+import { isUnjoined, type StoredMember } from "./directory-fit.js";
 
 /**
  * Decides whether a single node may run alone although its settings name other members. A rescued

@@ -1,9 +1,13 @@
 import type { NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
 import { claimMemberSlot, greeter, type Joined, type MemberSlotSetup } from "@d-engine/node";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
+import {
+  forgetPendingJoin,
+  knownPendingInstance,
+  pendingInstanceId,
+} from "../bootstrap/pending-join.js";
 import { ProcessRef } from "../process-ref.js";
 import type { Dial } from "../wire/dial.js";
-import { forgetPendingJoin, knownPendingInstance, pendingInstanceId } from "./pending-join.js";
 
 export interface RejoinSetup
   extends Pick<

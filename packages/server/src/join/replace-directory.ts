@@ -7,7 +7,7 @@ import {
   openFileStorage,
 } from "@d-engine/storage";
 import { removeTree } from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../options.js";
+import type { ResolvedSettings } from "../settings/options.js";
 
 export interface DirectoryFiles {
   readonly directory: string;

@@ -2,14 +2,14 @@ import { silentLogger } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
 import { openDirectoryRepair } from "@d-engine/storage";
 import { type OwnedDirectory, removeTree } from "@d-engine/storage/internal";
-import type { StoredMember } from "../bootstrap/directory-fit.js";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import type { ResolvedSettings } from "../options.js";
+import { pendingInstanceId } from "../bootstrap/pending-join.js";
 import { loadNewest } from "../repair/load-newest.js";
 import { NodeSecurity } from "../security/node-security.js";
+import type { ResolvedSettings } from "../settings/options.js";
 import { askToJoin, type StartSurroundings } from "../start-node.js";
+import type { StoredMember } from "./directory-fit.js";
 import { separateStoreError, staysAlone } from "./join-target.js";
-import { pendingInstanceId } from "./pending-join.js";
 import { replaceLocked } from "./replace-directory.js";
 
 /** The keys that idle workers and schedules write, and write again in any other store. */

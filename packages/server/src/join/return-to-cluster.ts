@@ -7,10 +7,10 @@ import {
 } from "@d-engine/core";
 import { type GivenAddress, type JoinOptions, joinCluster, TRUST_ADVICE } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
-import type { ResolvedSettings } from "../options.js";
+import { forgetPendingJoin, pendingInstanceId } from "../bootstrap/pending-join.js";
 import { ProcessRef } from "../process-ref.js";
+import type { ResolvedSettings } from "../settings/options.js";
 import type { StartHooks } from "../start-node.js";
-import { forgetPendingJoin, pendingInstanceId } from "./pending-join.js";
 import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
 
 /** The connection options and settings that a node needs to rejoin its cluster. */

@@ -2,7 +2,7 @@
 import type { SecureContextOptions, TlsOptions } from "node:tls";
 import { realTime, silentLogger } from "@d-engine/core";
 import type { ListenerTls } from "../security/server-tls.js";
-import * as current from "../wire/grpc-server.js";
+import * as current from "../services/grpc-server.js";
 import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
 import { type NodePorts, type NodePortsOptions, nodePorts } from "../wire/node-ports.js";
 import { newPortMetrics, type PortMetrics } from "../wire/port-metrics.js";

@@ -3,7 +3,7 @@ import { type BugListener, PROGRAM } from "@d-engine/node";
 import type { LocalSystem } from "@d-engine/storage";
 import type { ControlPort } from "../control/control-calls.js";
 import { controlService } from "../control/control-service.js";
-import { type ServingOptions, serveNode } from "../wire/grpc-server.js";
+import { type ServingOptions, serveNode } from "../services/grpc-server.js";
 import type { NodePorts } from "../wire/node-ports.js";
 import { FramePort } from "./frames/frame-port.js";
 import { HostSocket } from "./host-socket.js";

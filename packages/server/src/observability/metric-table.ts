@@ -2,8 +2,8 @@ import type { RoleKind } from "@d-engine/core";
 import { busyFileRetries } from "@d-engine/platform";
 import { blockingWrites, fileThreads } from "@d-engine/platform/internal";
 import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
-import { BACKUP_METRICS } from "../backups/backup-metrics.js";
 import { VERSION } from "../version.js";
+import { BACKUP_METRICS } from "./backup-metrics.js";
 import {
   byLabel,
   counter,

@@ -11,12 +11,12 @@ import type {
 } from "@d-engine/node";
 import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
+import type { DiskSpaceReading } from "../disk-space.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
 import type { StartedKvNode } from "../start-kv-node.js";
 import type { GateMetrics } from "../wire/connection-gate.js";
 import type { PortMetrics } from "../wire/port-metrics.js";
-import type { DiskSpaceReading } from "./disk-space.js";
 
 /** A point-in-time view of a node's state and counters. Cheap to take. */
 export interface NodeReading {

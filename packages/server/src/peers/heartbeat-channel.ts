@@ -6,7 +6,7 @@ import {
   type CallHeaders,
   type ReceivedHeaders,
 } from "@d-engine/rpc";
-import { PEER_PATHS } from "./peer-methods.js";
+import { PEER_PATHS } from "../wire/peer-methods.js";
 
 export interface HeartbeatChannelOptions {
   /** Opens a dedicated connection. On a shared one, heartbeats would queue behind other data. */

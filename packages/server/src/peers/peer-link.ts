@@ -15,6 +15,7 @@ import {
 import type { PeerAdmission, PeerTraffic } from "@d-engine/node";
 import type { CallEnd, ReceivedHeaders } from "@d-engine/rpc";
 import type { Dial } from "../wire/dial.js";
+import { PEER_PATHS } from "../wire/peer-methods.js";
 import type { AppendEncoder } from "./append-encoder.js";
 import { HeartbeatChannel } from "./heartbeat-channel.js";
 import {
@@ -27,7 +28,6 @@ import {
   encodeTimeoutNow,
 } from "./peer-codec.js";
 import { PeerConnection } from "./peer-connection.js";
-import { PEER_PATHS } from "./peer-methods.js";
 import { chunkBytesOf, type PeerTrafficTable } from "./peer-traffic-table.js";
 import { SnapshotCalls } from "./snapshot-calls.js";
 import { decodeSnapshotResponse } from "./snapshot-codec.js";

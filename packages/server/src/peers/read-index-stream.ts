@@ -5,7 +5,7 @@ import {
   type OpenCall,
   type ReceivedHeaders,
 } from "@d-engine/rpc";
-import { PEER_PATHS } from "./peer-methods.js";
+import { PEER_PATHS } from "../wire/peer-methods.js";
 
 export interface ReadIndexStreamOptions {
   readonly calls: CallChannel;

@@ -7,8 +7,8 @@ import {
   type OpenCall,
   type ReceivedHeaders,
 } from "@d-engine/rpc";
+import { PEER_PATHS } from "../wire/peer-methods.js";
 import { reasonOf } from "./call-end.js";
-import { PEER_PATHS } from "./peer-methods.js";
 import { encodeInstallSnapshot } from "./snapshot-codec.js";
 
 export interface SnapshotCallsOptions {

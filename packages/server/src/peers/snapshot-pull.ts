@@ -11,8 +11,8 @@ import { create, storage, toBinary } from "@d-engine/proto";
 import type { CallChannel, CallEnd, CallStart, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
 import type { Crc32 } from "@d-engine/storage";
 import type { Dial } from "../wire/dial.js";
+import { PEER_PATHS } from "../wire/peer-methods.js";
 import { reasonOf } from "./call-end.js";
-import { PEER_PATHS } from "./peer-methods.js";
 import { type ChunkFrame, decodeChunk } from "./snapshot-codec.js";
 import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receiver.js";
 

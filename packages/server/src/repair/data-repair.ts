@@ -5,7 +5,7 @@ import { countKeys } from "@d-engine/kv/internal";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { makeRestored, newOrigin } from "../backups/restore-directory.js";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { forgetPendingJoin } from "../join/pending-join.js";
+import { forgetPendingJoin } from "../bootstrap/pending-join.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
 import type { LoadedState } from "./load-state.js";

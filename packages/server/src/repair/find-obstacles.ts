@@ -1,7 +1,7 @@
 import { access, constants, readdir, stat } from "node:fs/promises";
 import type { DirectoryRepair } from "@d-engine/storage";
 import { LONE_STARTS_NAME, STARTS_NAME } from "@d-engine/storage/internal";
-import { PENDING_JOIN_NAME } from "../join/pending-join.js";
+import { PENDING_JOIN_NAME } from "../bootstrap/pending-join.js";
 import type { NewestState } from "./load-newest.js";
 import type { StartObstacle } from "./repair-report.js";
 

@@ -1,8 +1,8 @@
 import { tmpdir } from "node:os";
 import { describe, expect, it } from "vitest";
-import { DiskSpace } from "../observability/disk-space.js";
-import { resolveSettings } from "../options.js";
-import { memoryLimits } from "./memory-limits.js";
+import { DiskSpace } from "../disk-space.js";
+import { memoryLimits } from "../memory-limits.js";
+import { resolveSettings } from "./options.js";
 import {
   defaultCacheBytes,
   diskQuota,

@@ -1,8 +1,8 @@
 import { integer, type SettingRules } from "@d-engine/core";
 import { MemoryQuota, type MemorySize } from "@d-engine/kv";
 import { DiskReserve, NO_QUOTA, type PageSizes } from "@d-engine/kv/internal";
-import type { DiskSpace } from "../observability/disk-space.js";
-import { type MemoryLimits, memoryLimits } from "./memory-limits.js";
+import type { DiskSpace } from "../disk-space.js";
+import { type MemoryLimits, memoryLimits } from "../memory-limits.js";
 
 export interface RoomSettings {
   /**

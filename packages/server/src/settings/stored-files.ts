@@ -7,7 +7,7 @@ import {
   type OwnedDirectory,
   parseSegmentName,
 } from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../options.js";
+import type { ResolvedSettings } from "./options.js";
 
 /**
  * Adjusts the settings of a CLI command that opens another program's data directory, so that the

@@ -18,7 +18,7 @@ import type { Caller, KvNode, LocalNode, ReadRequestOptions } from "@d-engine/no
 import { accessOf, type NodeSpace, throwDenial } from "@d-engine/node/internal";
 import { nodeClock } from "@d-engine/storage";
 import { type FileBytes, measureFiles } from "@d-engine/storage/internal";
-import type { DiskSpace } from "../observability/disk-space.js";
+import type { DiskSpace } from "../disk-space.js";
 import { ProcessRef } from "../process-ref.js";
 import { catchUp, compactHistory } from "./compact-history.js";
 import { listedRange, listKeys } from "./list-keys.js";

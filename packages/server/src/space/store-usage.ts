@@ -2,7 +2,7 @@ import type { StoreUsage } from "@d-engine/client";
 import { invariant } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { gravestOf } from "@d-engine/node/internal";
-import type { DiskSpace } from "../observability/disk-space.js";
+import type { DiskSpace } from "../disk-space.js";
 
 /** Reads how full the store and the disk are, in constant time and without waiting for the disk. */
 export function usageOf({ store, driver }: KvNode, diskSpace: DiskSpace): StoreUsage {

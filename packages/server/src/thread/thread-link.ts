@@ -6,10 +6,10 @@ import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { ReadYielder } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { effectOf } from "../control/control-calls.js";
+import { receivedError, sendable, sendableCommand } from "../control/sendable.js";
 import { statusPart } from "../control/status-part.js";
 import { BatchingOutbox } from "./batching-outbox.js";
 import { ELSEWHERE, ReadCache } from "./read-cache.js";
-import { receivedError, sendable, sendableCommand } from "./sendable.js";
 import type {
   CacheMessage,
   CallerMessage,

@@ -5,9 +5,9 @@ import { assertNever, EngineError, type RealTimer, realTime } from "@d-engine/co
 import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
 import { membershipSnapshotOf } from "@d-engine/node";
 import type { ControlPort } from "../control/control-calls.js";
+import { sendable, sentError } from "../control/sendable.js";
 import { BatchingOutbox } from "./batching-outbox.js";
 import { CacheFeed } from "./cache-feed.js";
-import { sendable, sentError } from "./sendable.js";
 import { LeasePublisher, newLeaseMemory } from "./shared-lease.js";
 import type {
   CallerMessage,

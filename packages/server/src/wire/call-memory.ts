@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import { type MemoryLimits, memoryLimits } from "../settings/memory-limits.js";
+import { type MemoryLimits, memoryLimits } from "../memory-limits.js";
 
 /** The heap that an open call uses without its headers, measured for a stream with one watch. */
 const callBytes = 6 * 1024;

@@ -2,7 +2,6 @@ import type { TLSSocket } from "node:tls";
 import type { Caller, ServedService, ServeHttp } from "@d-engine/node";
 import { pathOf } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
-import { isPeerPath } from "../peers/peer-methods.js";
 import { http1Calls } from "./http1/http1-calls.js";
 import { Http1Server } from "./http1/http1-server.js";
 import { Http2Port } from "./http2/http2-port.js";
@@ -10,6 +9,7 @@ import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
 import type { GrpcLimits } from "./limits.js";
 import { type Listener, type NodeServices, servicesFor } from "./listeners.js";
 import type { NodePorts } from "./node-ports.js";
+import { isPeerPath } from "./peer-methods.js";
 import { RequestTurns } from "./request-turns.js";
 import { ResponseBudget } from "./response-budget.js";
 

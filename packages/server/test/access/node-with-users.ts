@@ -8,7 +8,7 @@ import { vi } from "vitest";
 import { etcdLimitsOf } from "../../../d-engine/src/etcd-limits.js";
 import { openAdminPort, openPort } from "../../../d-engine/src/node-port.js";
 import { signToken } from "../../src/auth/token.js";
-import { resolveSettings } from "../../src/options.js";
+import { resolveSettings } from "../../src/settings/options.js";
 import { type StartedKvNode, startKvNode } from "../../src/start-kv-node.js";
 import { addUsers, authChange } from "../auth-changes.js";
 

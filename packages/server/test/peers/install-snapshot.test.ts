@@ -8,12 +8,12 @@ import {
 import { create, storage, toBinary } from "@d-engine/proto";
 import { CALL_STATUS } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { PEER_PATHS } from "../../src/peers/peer-methods.js";
 import { SnapshotCalls } from "../../src/peers/snapshot-calls.js";
 import { encodeChunk, encodeInstallSnapshot } from "../../src/peers/snapshot-codec.js";
 import { labelOf, sampleFile } from "../../src/peers/testing/memory-snapshots.js";
 import { RecordedChannel } from "../../src/peers/testing/recorded-channel.js";
 import { dialer } from "../../src/wire/dial.js";
+import { PEER_PATHS } from "../../src/wire/peer-methods.js";
 import { droppingAddress, End, open, pair } from "./transport-end.js";
 
 const file = sampleFile(1000);

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { silentLogger } from "@d-engine/core";
 import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { resolveSettings } from "../../src/options.js";
 import { NodeSecurity } from "../../src/security/node-security.js";
+import { resolveSettings } from "../../src/settings/options.js";
 import { joinTransport } from "../../src/start-node.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 

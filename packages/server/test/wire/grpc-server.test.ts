@@ -5,7 +5,7 @@ import { freePort } from "@d-engine/harness";
 import type { ServedCall, ServedStream } from "@d-engine/node";
 import { client, fromBinary, replication } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startGrpcServer } from "../../src/wire/grpc-server.js";
+import { startGrpcServer } from "../../src/services/grpc-server.js";
 import { MapNode, sharedState } from "../map-node.js";
 import { RawClient } from "../raw-client.js";
 import { RawStream } from "../raw-stream.js";

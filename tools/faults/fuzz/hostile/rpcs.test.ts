@@ -17,8 +17,8 @@ import {
   encodeRequestVote,
   encodeTimeoutNow,
 } from "../../../../packages/server/src/peers/peer-codec.js";
-import { PEER_PATHS } from "../../../../packages/server/src/peers/peer-methods.js";
 import { PeerSecret } from "../../../../packages/server/src/security/peer-secret.js";
+import { PEER_PATHS } from "../../../../packages/server/src/wire/peer-methods.js";
 import { grpcFrame } from "../../../../packages/server/test/raw-socket.js";
 import { EVERY_RPC, pathOf } from "../every-rpc.js";
 import { mutated } from "../mutate.js";

@@ -1,7 +1,7 @@
 import { EngineError, isEngineError, type Member, type NodeIdentity } from "@d-engine/core";
 import { parseHostPort } from "@d-engine/rpc";
-import type { ResolvedSettings } from "../options.js";
-import { thisHost } from "./own-member.js";
+import { thisHost } from "../bootstrap/own-member.js";
+import type { ResolvedSettings } from "../settings/options.js";
 
 /** The cluster information stored in a data directory. */
 export interface StoredMember {

@@ -2,11 +2,11 @@ import type { AuthAdmin } from "@d-engine/client";
 import { connectAuthPort, PortAuthAdmin } from "@d-engine/client/internal";
 import type { LocalNode } from "@d-engine/node";
 import { create, auth as proto } from "@d-engine/proto";
+import type { Attempts } from "../auth/attempts.js";
+import { changeUsers } from "../auth/change-users.js";
+import { describeUsers } from "../auth/describe-users.js";
 import { adminLink } from "../node-client.js";
 import type { NodeSecurity } from "../security/node-security.js";
-import type { Attempts } from "./attempts.js";
-import { changeUsers } from "./change-users.js";
-import { describeUsers } from "./describe-users.js";
 
 /**
  * Manages the cluster's users and roles through a node in this process, with full access. Changes

@@ -1,5 +1,5 @@
 import { EngineError, isEngineError } from "@d-engine/core";
-import type { SentError } from "./thread-messages.js";
+import type { SentError } from "../thread/thread-messages.js";
 
 /**
  * Deep-copies a value for `postMessage`. Byte arrays are often views into large slabs, which would

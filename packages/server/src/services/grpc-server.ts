@@ -28,14 +28,14 @@ import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import type { ListenerTls } from "../security/server-tls.js";
-import { adminService, authService } from "../services/operator-services.js";
-import { bind, bindListener } from "./bind.js";
-import type { Http2Port } from "./http2/http2-port.js";
-import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
-import type { Listener } from "./listeners.js";
-import { memberRelay } from "./member-relay.js";
-import { type NodePorts, nodePorts } from "./node-ports.js";
-import { portServers } from "./port-servers.js";
+import { bind, bindListener } from "../wire/bind.js";
+import type { Http2Port } from "../wire/http2/http2-port.js";
+import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
+import type { Listener } from "../wire/listeners.js";
+import { memberRelay } from "../wire/member-relay.js";
+import { type NodePorts, nodePorts } from "../wire/node-ports.js";
+import { portServers } from "../wire/port-servers.js";
+import { adminService, authService } from "./operator-services.js";
 
 export interface ServingOptions {
   /** The node to serve. It must outlive the server. */

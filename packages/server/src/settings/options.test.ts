@@ -1,7 +1,7 @@
 import { BACKUP_DEFAULTS } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
 import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
-import { settingAdvice } from "./settings/setting-conflicts.js";
+import { settingAdvice } from "./setting-conflicts.js";
 
 describe("resolveSettings", () => {
   it("returns frozen defaults, grouped by component", () => {

@@ -30,36 +30,31 @@ import {
 } from "@d-engine/node";
 import { parseEndpoints } from "@d-engine/rpc";
 import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
-import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
-import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";
-import { ownNodeId } from "./bootstrap/own-member.js";
+import { isClusterPattern } from "../bootstrap/cluster-pattern.js";
+import { type InitialCluster, parseInitialCluster } from "../bootstrap/initial-cluster.js";
+import { ownNodeId } from "../bootstrap/own-member.js";
 import {
   SECURITY_DEFAULTS,
   SECURITY_RULES,
   type SecuritySettings,
   securityConflicts,
-} from "./security/security-settings.js";
+} from "../security/security-settings.js";
+import {
+  PORT_DEFAULTS,
+  PORT_RULES,
+  type PortSettings,
+  portConflicts,
+} from "../wire/port-settings.js";
 import {
   PLACE_DEFAULTS,
   PLACE_RULES,
   type PlaceSettings,
   placeConflicts,
   zoneProblem,
-} from "./settings/place-settings.js";
-import { logConflicts, segmentConflicts } from "./settings/setting-conflicts.js";
-import {
-  DRIVER_RULES,
-  JOIN_RULES,
-  type StorageSettings,
-  WATCH_RULES,
-} from "./settings/setting-rules.js";
-import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./settings/store-quota.js";
-import {
-  PORT_DEFAULTS,
-  PORT_RULES,
-  type PortSettings,
-  portConflicts,
-} from "./wire/port-settings.js";
+} from "./place-settings.js";
+import { logConflicts, segmentConflicts } from "./setting-conflicts.js";
+import { DRIVER_RULES, JOIN_RULES, type StorageSettings, WATCH_RULES } from "./setting-rules.js";
+import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./store-quota.js";
 
 type RaftSettings = Omit<RaftOptions, "pendingReadsMax">;
 

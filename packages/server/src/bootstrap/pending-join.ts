@@ -5,7 +5,7 @@ import {
   replaceSmallFile,
 } from "@d-engine/storage";
 import { storageError } from "@d-engine/storage/internal";
-import { randomId } from "../bootstrap/initial-cluster.js";
+import { randomId } from "./initial-cluster.js";
 
 /**
  * The file that holds a joining node's instance id, as 32 hex digits. It is written atomically and
