@@ -1,15 +1,13 @@
 import { existsSync } from "node:fs";
-import type { BackupScheduler } from "@d-engine/backup/internal";
 import { checkBucketName, raiseCommand, targetOpener } from "@d-engine/backup/internal";
 import {
   EngineError,
-  type Logger,
   type NodeIdentity,
   type RecoveryProgress,
   silentLogger,
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
-import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
+import { KvNode, kvStamps, QuotaSync } from "@d-engine/node";
 import { FullDiskHandover } from "@d-engine/node/internal";
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import {
@@ -40,10 +38,10 @@ import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
 import { damageReporter } from "./observability/damage-reporter.js";
-import type { PeerTransport } from "./peers/peer-transport.js";
-import type { NodeSecurity } from "./security/node-security.js";
+import { joinTransport } from "./security/outbound.js";
 import type { ResolvedSettings } from "./settings/options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
+import type { StartSurroundings } from "./settings/start-hooks.js";
 import {
   defaultCacheBytes,
   diskQuota,
@@ -53,38 +51,9 @@ import {
 } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { StoreSpace } from "./space/store-space.js";
-import {
-  givenAddresses,
-  joinTransport,
-  type StartNodeSetup,
-  type StartSurroundings,
-  startNode,
-} from "./start-node.js";
-import { type NodePorts, nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
-
-/** A running key-value node and its components. */
-export interface StartedKvNode {
-  readonly node: KvNode;
-  readonly lease: LeaseFeed;
-  /** Rate-limits and counts this node's password checks. */
-  readonly attempts: Attempts;
-  readonly peers: PeerTransport;
-  readonly security: NodeSecurity;
-  readonly instances: Member<unknown, PeerTransport>["instances"];
-  readonly founding: Member<unknown, PeerTransport>["founding"];
-  readonly search: Member<unknown, PeerTransport>["search"];
-  /** @internal */
-  readonly profileOf: Member<unknown, PeerTransport>["profileOf"];
-  /** Limits and counters shared by the node's listeners. */
-  readonly ports: NodePorts;
-  readonly logger: Logger;
-  readonly diskSpace: DiskSpace;
-  readonly logCounters: Readonly<LogCounters>;
-  /** @internal */
-  readonly directory?: OwnedDirectory;
-  /** Set if scheduled backups are on. @internal */
-  readonly backups?: BackupScheduler;
-}
+import { givenAddresses, type StartNodeSetup, startNode } from "./start-node.js";
+import type { StartedKvNode } from "./started-kv-node.js";
+import { nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
 
 /**
  * Starts a key-value node on a data directory, creating the directory if needed.

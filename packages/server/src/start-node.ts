@@ -6,7 +6,6 @@ import {
   type NodeIdentity,
   type OpenedStorage,
   type Random,
-  type RecoveryProgress,
   type StateMachine,
   type StorageEngine,
   silentLogger,
@@ -16,7 +15,6 @@ import {
   type GivenAddress,
   greeter,
   type Joined,
-  joinCluster,
   LeaseFeed,
   type Member,
   type StampSource,
@@ -24,9 +22,8 @@ import {
 } from "@d-engine/node";
 import type { DamageReporter, LogTap } from "@d-engine/node/internal";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
-import type { DirectoryClaim } from "@d-engine/storage/internal";
-import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
-import type { Listening } from "./join/directory-fit.js";
+import { bootstrapIdentity } from "./bootstrap/initial-cluster.js";
+import { askToJoin } from "./join/ask-to-join.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
 import { rejoinInitialMember } from "./join/rejoin-initial-member.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
@@ -34,52 +31,15 @@ import { Diagnostics } from "./observability/diagnostics.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
 import { removeScratch } from "./repair/remove-scratch.js";
-import { handshakeProblem, loggingHandshakes } from "./security/handshake-log.js";
-import { NodeSecurity, type TlsUse } from "./security/node-security.js";
-import type { JoinSettings, ResolvedSettings } from "./settings/options.js";
-import { dialer, dialNowhere } from "./wire/dial.js";
+import { NodeSecurity } from "./security/node-security.js";
+import { joinTransport, outboundOptions } from "./security/outbound.js";
+import type { ResolvedSettings } from "./settings/options.js";
+import type { StartSurroundings } from "./settings/start-hooks.js";
+import { dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
 
 /** The `Random` implementation for production, backed by `Math.random`. */
 const systemRandom: Random = Object.freeze({ next: () => Math.random() });
-
-/** Optional logger, progress callback and abort signal for starting a node. */
-export interface StartHooks {
-  /**
-   * Receives the node's log lines, and the failures of this process's jobs and schedules. Pass
-   * `console`, or a logger of pino or winston.
-   * @defaultValue no logging
-   */
-  readonly logger?: Logger | undefined;
-  /**
-   * Called several times a second while a long log is read and replayed. A member also reports a
-   * large snapshot from its leader, which may arrive after the start.
-   */
-  readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  /** Aborts startup, which rejects with the signal's reason. Ignored once the node is up. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Startup options supplied by the program that runs the node. */
-export interface StartSurroundings extends StartHooks {
-  /**
-   * The `host:port` at which peers and clients reach this node.
-   * @defaultValue none; the node is not listening, or its address is unknown
-   */
-  readonly reachedAt?: string | undefined;
-  /** @defaultValue "configured" @internal */
-  readonly listening?: Listening | undefined;
-  /** @internal */
-  readonly claim?: DirectoryClaim | undefined;
-  /** @deprecated Ignored, because no other thread holds a copy of the data. @internal */
-  readonly storeCopies?: number | undefined;
-  /** Text about this node that every member records, such as its name and URLs. @internal */
-  readonly profile?: string | undefined;
-  /** Set if the certificate in the settings is only used to call other members. @internal */
-  readonly tlsUse?: TlsUse | undefined;
-  /** A quota for a store on disk. If `storeBytesMax` is set too, the smaller applies. @internal */
-  readonly quotaBytes?: number | undefined;
-}
 
 export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly storage: StorageEngine;
@@ -293,39 +253,6 @@ async function rejoinIfEmpty<Result>(
   await storage.close();
   await replaceEmptyDirectory({ directory, fileSystem, usesPages }, rejoined.identity, settings);
   return rejoined;
-}
-
-export async function askToJoin(
-  {
-    settings,
-    joinInstanceId,
-    signal,
-  }: Pick<StartNodeSetup<unknown>, "settings" | "joinInstanceId" | "signal">,
-  { endpoints, joinAs, timeoutMs }: JoinSettings,
-  security: NodeSecurity,
-  logger: Logger,
-): Promise<Joined> {
-  const { nodeId, address } = settings;
-  const instanceId = await (joinInstanceId?.() ?? randomId());
-  const hasLostDirectory = settings.replaceAfterMs > 0;
-  const who = { nodeId, address, joinAs, instanceId, hasLostDirectory };
-  const ports = { clock: nodeClock, logger, signal, ...joinTransport(security) };
-  // Nothing else keeps the process alive between attempts.
-  return await new ProcessRef().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
-}
-
-/** Returns the dialer and cluster secret for connections to other nodes. */
-function outboundOptions(security: NodeSecurity) {
-  const { secret, handshakeWarnings } = security;
-  const dial = dialer(security);
-  if (security.tlsFor() === undefined) return { dial, secret };
-  return { dial: loggingHandshakes(dial, handshakeWarnings), secret, handshakeProblem };
-}
-
-/** Returns the connect function and cluster secret for a node that is not a member yet. */
-export function joinTransport(security: NodeSecurity) {
-  const { dial, secret } = outboundOptions(security);
-  return { connect: (address: string) => dial(address, { kind: "join" }), secret };
 }
 
 function processCpuMs(): number {

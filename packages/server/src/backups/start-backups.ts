@@ -14,7 +14,7 @@ import { EngineError, type Logger, type LogIndex, silentLogger, sleep } from "@d
 import type { KvNode } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { type FileSystem, IDENTITY_NAME, naming, originOf } from "@d-engine/storage/internal";
-import type { StartedKvNode } from "../start-kv-node.js";
+import type { StartedKvNode } from "../started-kv-node.js";
 import type { BackupTap } from "./backup-tap.js";
 import { logReader } from "./read-log.js";
 

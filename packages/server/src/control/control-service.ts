@@ -3,9 +3,8 @@ import { EngineError } from "@d-engine/core";
 import { decodeRequest, type ServedService, type ServeUnary } from "@d-engine/node";
 import { create, fromBinary, local, toBinary } from "@d-engine/proto";
 import { pathOf } from "@d-engine/rpc";
-import type { SentError } from "../thread/thread-messages.js";
 import { type ControlPort, type ControlRequest, effectOf, optionsOf } from "./control-calls.js";
-import { receivedError, sendable, sentError } from "./sendable.js";
+import { receivedError, type SentError, sendable, sentError } from "./sendable.js";
 
 /** Serves control requests to the other processes that share the data directory. */
 export function controlService(port: ControlPort): ServedService {

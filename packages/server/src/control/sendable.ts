@@ -1,5 +1,15 @@
 import { EngineError, isEngineError } from "@d-engine/core";
-import type { SentError } from "../thread/thread-messages.js";
+
+/** An error serialized for `postMessage`, which drops custom classes and fields. */
+export interface SentError {
+  readonly message: string;
+  /** The extra fields of an `EngineError`. */
+  readonly engine:
+    | Pick<EngineError, "code" | "outcome" | "leader" | "retryAfterMs" | "oldestRevision">
+    | undefined;
+  readonly stack: string | undefined;
+  readonly cause: SentError | undefined;
+}
 
 /**
  * Deep-copies a value for `postMessage`. Byte arrays are often views into large slabs, which would

@@ -2,6 +2,7 @@ import { EngineError, isEngineError, type Member, type NodeIdentity } from "@d-e
 import { parseHostPort } from "@d-engine/rpc";
 import { thisHost } from "../bootstrap/own-member.js";
 import type { ResolvedSettings } from "../settings/options.js";
+import type { Listening } from "../settings/start-hooks.js";
 
 /** The cluster information stored in a data directory. */
 export interface StoredMember {
@@ -11,9 +12,6 @@ export interface StoredMember {
   /** Whether the log has a membership change. */
   readonly hasChanged: boolean;
 }
-
-/** Where a node's listen address comes from. */
-export type Listening = "configured" | "default" | "none";
 
 /** Whether the settings name a cluster, while the directory has only ever been a single node's. */
 export function isUnjoined(

@@ -4,8 +4,8 @@ import { isSameAddress } from "@d-engine/node";
 import { clusterAt } from "@d-engine/node/internal";
 import { ProcessRef } from "../process-ref.js";
 import { NodeSecurity } from "../security/node-security.js";
+import { joinTransport } from "../security/outbound.js";
 import { ENGINE_DEFAULTS, type ResolvedSettings } from "../settings/options.js";
-import { joinTransport } from "../start-node.js";
 import { isUnjoined, type StoredMember } from "./directory-fit.js";
 
 /**

@@ -3,8 +3,8 @@ import { type FindMemberOptions, findAddedMember } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../process-ref.js";
 import { NodeSecurity, type TlsUse } from "../security/node-security.js";
+import { joinTransport } from "../security/outbound.js";
 import { SECURITY_DEFAULTS, type SecuritySettings } from "../security/security-settings.js";
-import { joinTransport } from "../start-node.js";
 
 /** Runs `findAddedMember` over the network, before the node has started. @internal */
 export async function lookUpMember(

@@ -10,7 +10,7 @@ import { nodeClock } from "@d-engine/storage";
 import { forgetPendingJoin, pendingInstanceId } from "../bootstrap/pending-join.js";
 import { ProcessRef } from "../process-ref.js";
 import type { ResolvedSettings } from "../settings/options.js";
-import type { StartHooks } from "../start-node.js";
+import type { StartHooks } from "../settings/start-hooks.js";
 import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
 
 /** The connection options and settings that a node needs to rejoin its cluster. */

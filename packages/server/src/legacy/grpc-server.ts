@@ -1,11 +1,11 @@
 /** `startGrpcServer` with the shapes of options that earlier releases accepted. */
 import type { SecureContextOptions, TlsOptions } from "node:tls";
 import { realTime, silentLogger } from "@d-engine/core";
-import type { ListenerTls } from "../security/server-tls.js";
 import * as current from "../services/grpc-server.js";
 import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
 import { type NodePorts, type NodePortsOptions, nodePorts } from "../wire/node-ports.js";
 import { newPortMetrics, type PortMetrics } from "../wire/port-metrics.js";
+import type { ListenerTls } from "../wire/tls-types.js";
 
 export interface GrpcServerOptions extends Omit<current.GrpcServerOptions, "security" | "ports"> {
   /** @defaultValue plaintext, with no cluster secret required to join */

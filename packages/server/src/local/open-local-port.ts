@@ -4,7 +4,7 @@ import { localSystem, nodeClock } from "@d-engine/storage";
 import { LOCK_NAME } from "@d-engine/storage/internal";
 import type { ControlPort } from "../control/control-calls.js";
 import { nodeClient } from "../node-client.js";
-import type { StartedKvNode } from "../start-kv-node.js";
+import type { StartedKvNode } from "../started-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
 import { LocalPort } from "./local-port.js";
 import { objectionOfOlderProcesses } from "./older-processes.js";

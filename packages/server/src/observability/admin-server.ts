@@ -4,7 +4,7 @@ import { EngineError } from "@d-engine/core";
 import type { Health } from "@d-engine/node";
 import { parseHostPort } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
-import type { StartedKvNode } from "../start-kv-node.js";
+import type { StartedKvNode } from "../started-kv-node.js";
 import { Http1Server } from "../wire/http1/http1-server.js";
 import { RequestTurns } from "../wire/request-turns.js";
 import type { GaugeReading } from "./metric-row.js";

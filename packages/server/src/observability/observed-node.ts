@@ -14,7 +14,7 @@ import type { AuthMetrics } from "../auth/attempts.js";
 import type { DiskSpaceReading } from "../disk-space.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
-import type { StartedKvNode } from "../start-kv-node.js";
+import type { StartedKvNode } from "../started-kv-node.js";
 import type { GateMetrics } from "../wire/connection-gate.js";
 import type { PortMetrics } from "../wire/port-metrics.js";
 

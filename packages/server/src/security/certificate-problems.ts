@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { verifyByHandshake } from "../wire/self-handshake.js";
+import type { TlsMaterial } from "../wire/tls-types.js";
 import type { SecuritySettings } from "./security-settings.js";
-import type { TlsMaterial } from "./tls-files.js";
 
 /** A reason why other nodes would reject a well-formed certificate. */
 export interface CertificateProblem {

@@ -8,11 +8,12 @@ import {
   type TlsContext,
   tlsContextOf,
 } from "@d-engine/rpc/http2";
+import type { TlsMaterial } from "../wire/tls-types.js";
 import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
 import { PeerSecret } from "./peer-secret.js";
 import type { SecuritySettings } from "./security-settings.js";
 import { ServerTls } from "./server-tls.js";
-import { readTlsFiles, type TlsMaterial } from "./tls-files.js";
+import { readTlsFiles } from "./tls-files.js";
 
 /** How often to check the certificate files for changes. */
 const pollEveryMs = 5_000;

@@ -1,18 +1,8 @@
-import type { SecureContextOptions, TLSSocket, TlsOptions } from "node:tls";
+import type { SecureContextOptions, TlsOptions } from "node:tls";
+import type { ListenerTls, TlsMaterial } from "../wire/tls-types.js";
 import type { SecuritySettings } from "./security-settings.js";
-import type { TlsMaterial } from "./tls-files.js";
 
 type Policy = Pick<SecuritySettings, "tlsClientAuth" | "tlsMinVersion">;
-
-/** The TLS configuration of a listener. */
-export interface ListenerTls {
-  /** Returns the current options for `tls.createServer`. */
-  options(): TlsOptions;
-  /** Registers a callback for each renewed certificate. */
-  onRenewal(listener: (context: SecureContextOptions) => void): void;
-  /** Checks a caller after the handshake. Resolves to the reason for refusing it. Never rejects. */
-  readonly refusal?: ((socket: TLSSocket) => Promise<string | undefined>) | undefined;
-}
 
 /** A node's own TLS configuration. Replacing the certificate keeps existing connections open. */
 export class ServerTls implements ListenerTls {

@@ -7,16 +7,8 @@ import {
   KEY_FILE,
   readUserFile,
 } from "@d-engine/platform/internal";
+import type { TlsMaterial } from "../wire/tls-types.js";
 import type { SecuritySettings } from "./security-settings.js";
-
-/** The validated contents of a node's TLS files. */
-export interface TlsMaterial {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-  readonly ca: Buffer | undefined;
-  /** The certificate's expiry time in Unix milliseconds. */
-  readonly expiresMs: number;
-}
 
 type Files = Pick<SecuritySettings, "tlsCert" | "tlsKey" | "tlsCa" | "tlsMinVersion">;
 

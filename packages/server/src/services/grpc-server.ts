@@ -27,7 +27,6 @@ import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
-import type { ListenerTls } from "../security/server-tls.js";
 import { bind, bindListener } from "../wire/bind.js";
 import type { Http2Port } from "../wire/http2/http2-port.js";
 import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
@@ -35,6 +34,7 @@ import type { Listener } from "../wire/listeners.js";
 import { memberRelay } from "../wire/member-relay.js";
 import { type NodePorts, nodePorts } from "../wire/node-ports.js";
 import { portServers } from "../wire/port-servers.js";
+import type { ListenerTls } from "../wire/tls-types.js";
 import { adminService, authService } from "./operator-services.js";
 
 export interface ServingOptions {

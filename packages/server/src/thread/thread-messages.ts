@@ -8,8 +8,9 @@ import type {
 } from "@d-engine/client";
 import type { KvWriteOutcome } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import type { EngineError, NodeId } from "@d-engine/core";
+import type { NodeId } from "@d-engine/core";
 import type { ControlRequest, EngineStatus } from "../control/control-calls.js";
+import type { SentError } from "../control/sendable.js";
 import type { LeaseMemory } from "./shared-lease.js";
 
 /*
@@ -117,14 +118,3 @@ export type EngineMessage =
   /** Reports the revision reached by a watch that has no pending events. */
   | { readonly kind: "progress"; readonly watch: number; readonly revision: number }
   | { readonly kind: "status"; readonly status: ThreadStatus };
-
-/** An error serialized for `postMessage`, which drops custom classes and fields. */
-export interface SentError {
-  readonly message: string;
-  /** The extra fields of an `EngineError`. */
-  readonly engine:
-    | Pick<EngineError, "code" | "outcome" | "leader" | "retryAfterMs" | "oldestRevision">
-    | undefined;
-  readonly stack: string | undefined;
-  readonly cause: SentError | undefined;
-}

@@ -1,10 +1,10 @@
 import { lstatSync, rmSync } from "node:fs";
 import { EngineError } from "@d-engine/core";
 import { type HostPort, isSocket, parseHostPort } from "@d-engine/rpc";
-import type { ListenerTls } from "../security/server-tls.js";
 import type { Http2Port } from "./http2/http2-port.js";
 import { usableListenAddress } from "./listen-address.js";
 import type { Listener } from "./listeners.js";
+import type { ListenerTls } from "./tls-types.js";
 
 /**
  * Binds the server to `listen` (port 0 picks a free port) and resolves to the bound address.

@@ -7,7 +7,7 @@ import {
   StatusError,
 } from "@d-engine/node";
 import { cluster, type DescMethod, peer } from "@d-engine/proto";
-import type { ListenerTls } from "../security/server-tls.js";
+import type { ListenerTls } from "./tls-types.js";
 
 /** One of several listeners of a node that keeps its clients and peers apart. @internal */
 export interface Listener {

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { realTime } from "@d-engine/core";
-import type { TlsMaterial } from "../security/tls-files.js";
+import type { TlsMaterial } from "./tls-types.js";
 
 /**
  * Runs an in-memory TLS handshake with the certificate on both ends. Returns OpenSSL's error code

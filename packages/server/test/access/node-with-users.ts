@@ -9,7 +9,8 @@ import { etcdLimitsOf } from "../../../d-engine/src/etcd-limits.js";
 import { openAdminPort, openPort } from "../../../d-engine/src/node-port.js";
 import { signToken } from "../../src/auth/token.js";
 import { resolveSettings } from "../../src/settings/options.js";
-import { type StartedKvNode, startKvNode } from "../../src/start-kv-node.js";
+import { startKvNode } from "../../src/start-kv-node.js";
+import type { StartedKvNode } from "../../src/started-kv-node.js";
 import { addUsers, authChange } from "../auth-changes.js";
 
 /** A complete node: data directory, all services, etcd's API and the console. */

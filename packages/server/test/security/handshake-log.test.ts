@@ -7,8 +7,8 @@ import { silentLogger } from "@d-engine/core";
 import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { NodeSecurity } from "../../src/security/node-security.js";
+import { joinTransport } from "../../src/security/outbound.js";
 import { resolveSettings } from "../../src/settings/options.js";
-import { joinTransport } from "../../src/start-node.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 
 describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes", () => {

@@ -5,7 +5,6 @@ import type { Caller } from "@d-engine/node";
 import type { HostPort } from "@d-engine/rpc";
 import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
-import type { ListenerTls } from "../../security/server-tls.js";
 import type { CallMemory } from "../call-memory.js";
 import type { ConnectionGate } from "../connection-gate.js";
 import { detectProtocol } from "../detect-protocol.js";
@@ -15,6 +14,7 @@ import type { PortEvents } from "../port-events.js";
 import type { PortMetrics } from "../port-metrics.js";
 import type { RequestMemory } from "../request-memory.js";
 import type { RequestTurns } from "../request-turns.js";
+import type { ListenerTls } from "../tls-types.js";
 import type { ServedCalls } from "./served-calls.js";
 
 /** Troubleshooting hints, keyed by OpenSSL or Node.js error code. */
