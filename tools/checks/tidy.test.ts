@@ -25,6 +25,8 @@ import {
   findLegacyLeaks,
   findMapMismatches,
   findNetworkImports,
+  findStaleLayers,
+  readLayers,
 } from "./tidy/layers.js";
 import { findDeadLinks } from "./tidy/links.js";
 import { findDeadCitations, findOldVersions } from "./tidy/manual.js";
@@ -116,9 +118,12 @@ describe("the sources of this checkout", () => {
     expectNone(files.flatMap(findMisplacedTests));
   });
 
-  it("respect the layering inside the rpc, client and node packages", () => {
+  it("follow the table of folders in ARCHITECTURE.md", () => {
     const paths = new Set(byPath.keys());
-    expectNone(files.flatMap((file) => findLayerViolations(file, paths)));
+    const layers = readLayers(readText("ARCHITECTURE.md"));
+    expect([...layers.keys()]).toEqual(["rpc", "client", "node", "backup", "server"]);
+    expect(findStaleLayers(layers, exists)).toEqual([]);
+    expectNone(files.flatMap((file) => findLayerViolations(file, paths, layers)));
     expectNone(files.flatMap(findNetworkImports));
   });
 

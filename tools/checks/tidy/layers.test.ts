@@ -6,25 +6,44 @@ import {
   findLegacyLeaks,
   findMapMismatches,
   findNetworkImports,
+  findStaleLayers,
+  readLayers,
 } from "./layers.js";
 import { sourceFile } from "./source.js";
 
 const client = "packages/client/src";
 
-describe("findLayerViolations", () => {
-  const paths = new Set(
-    ["api/a", "remote/a", "legacy/a", "index"].map((name) => `${client}/${name}.ts`),
-  );
+describe("the table of folders", () => {
+  const table = readLayers(`
+| Package | Folder | Contents |
+| --- | --- | --- |
+| client | start.ts | |
+| | remote/, local/ | |
+| | api/ | |
+| | top level | |
+`);
+  const names = ["start", "remote/a", "local/a", "api/a", "version", "index"];
+  const paths = new Set(names.map((name) => `${client}/${name}.ts`));
+
   it.each([
-    { from: "remote", to: "api/a", found: 0 },
-    { from: "remote", to: "remote/a", found: 0 },
-    { from: "api", to: "remote/a", found: 1 },
-    { from: "remote", to: "legacy/a", found: 1 },
-    { from: "remote", to: "index", found: 1 },
-    { from: "unlisted", to: "api/a", found: 1 },
-  ])("reports $found violations when $from imports a type from $to", ({ from, to, found }) => {
-    const file = sourceFile(`${client}/${from}/b.ts`, `import type { A } from "../${to}.js";`);
-    expect(findLayerViolations(file, paths)).toHaveLength(found);
+    { from: "remote/b", to: "../api/a", found: 0 },
+    { from: "remote/b", to: "./a", found: 0 },
+    { from: "api/b", to: "../remote/a", found: 1 },
+    { from: "remote/b", to: "../local/a", found: 1 },
+    { from: "remote/b", to: "../index", found: 1 },
+    { from: "unlisted/b", to: "../version", found: 1 },
+    { from: "start", to: "./remote/a", found: 0 },
+    { from: "remote/b", to: "../start", found: 1 },
+    { from: "api/b", to: "../version", found: 0 },
+    { from: "b", to: "./version", found: 0 },
+    { from: "b", to: "./start", found: 1 },
+  ])("has $found violations when $from imports a type from $to", ({ from, to, found }) => {
+    const file = sourceFile(`${client}/${from}.ts`, `import type { A } from "${to}.js";`);
+    expect(findLayerViolations(file, paths, table)).toHaveLength(found);
+  });
+
+  it("may not list a folder that is gone", () => {
+    expect(findStaleLayers(table, (path) => !path.endsWith("api/"))).toEqual([`${client}/api/`]);
   });
 });
 

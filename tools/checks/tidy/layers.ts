@@ -2,49 +2,69 @@ import { ARROWS, resolveImport } from "./import-rules.js";
 import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
 
 /**
- * The folders of a package, lowest layer first. A file may import, even as a type, only from its
- * own folder and from lower layers. `""` stands for the files at the top of `src`.
+ * The parts of each package, highest layer first. A part is a folder such as `wire/`, a file at the
+ * top of `src`, or `TOP_LEVEL` for the files there that have no row of their own.
  */
-export const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  rpc: [[""], ["http2"], ["client", "server"]],
-  client: [["api"], ["protocol"], ["connections"], ["routing"], ["remote"], ["legacy"]],
-  backup: [["format"], ["targets"], ["catalog"], ["upload", "restore"]],
-  node: [
-    ["driver"],
-    ["watch"],
-    ["kv-node"],
-    ["streams"],
-    ["members"],
-    ["clients", "joining", "services"],
-  ],
-};
+export type Layers = ReadonlyMap<string, readonly (readonly string[])[]>;
+
+const TOP_LEVEL = "top level";
 
 const entryPoint = /^packages\/[\w-]+\/src\/(?:index|internal|legacy|http2)\.ts$/;
 const testCode = /\.test\.ts$|\/testing\//;
 
-function locate(path: string): { readonly name: string; readonly folder: string } | undefined {
-  const [, name, folder = ""] = /^packages\/([\w-]+)\/src\/(?:([\w-]+)\/)?/.exec(path) ?? [];
-  return name === undefined ? undefined : { name, folder };
+function locate(path: string): { readonly name: string; readonly part: string } | undefined {
+  const [, name, part = ""] = /^packages\/([\w-]+)\/src\/([^/]+\/?)/.exec(path) ?? [];
+  return name === undefined ? undefined : { name, part };
 }
 
-/** Finds imports that violate `LAYERS`, and folders that it does not list. */
-export function findLayerViolations(file: SourceFile, paths: ReadonlySet<string>): Violation[] {
-  const { path } = file;
+/** Reads the table of folders in ARCHITECTURE.md. */
+export function readLayers(architecture: string): Layers {
+  const [, rows = ""] = /^\| Package \| Folder .*\n.*\n((?:\|.*\n)+)/m.exec(architecture) ?? [];
+  const layers = new Map<string, string[][]>();
+  let current = "";
+  for (const row of rows.replaceAll("`", "").trimEnd().split("\n")) {
+    const [, name, parts = ""] = row.split("|").map((cell) => cell.trim());
+    current = name || current;
+    layers.set(current, [...(layers.get(current) ?? []), parts.split(", ")]);
+  }
+  return layers;
+}
+
+/** Finds imports, even of types, from a part that is not in a lower layer, and unlisted parts. */
+export function findLayerViolations(
+  { path, imports }: SourceFile,
+  paths: ReadonlySet<string>,
+  table: Layers,
+): Violation[] {
   const own = locate(path);
-  const layers = own && LAYERS[own.name];
+  const layers = own && table.get(own.name);
   if (own === undefined || layers === undefined || testCode.test(path) || entryPoint.test(path))
     return [];
-  const layerOf = (folder: string): number => layers.findIndex((layer) => layer.includes(folder));
-  if (layerOf(own.folder) < 0)
-    return [{ path, line: 1, message: "is in a folder that LAYERS does not list" }];
-  return file.imports.flatMap(({ specifier, line }) => {
+  const listedAs = (part: string): string =>
+    part.endsWith("/") || layers.flat().includes(part) ? part : TOP_LEVEL;
+  const rowOf = (part: string): number => layers.findIndex((row) => row.includes(listedAs(part)));
+  if (rowOf(own.part) < 0)
+    return [{ path, line: 1, message: "is in a folder that ARCHITECTURE.md does not list" }];
+  return imports.flatMap(({ specifier, line }) => {
     const target = resolveImport(path, specifier, paths);
-    const folder = target && locate(target)?.folder;
-    if (target === undefined || folder === undefined) return [];
-    const isLower = layerOf(folder) < layerOf(own.folder);
-    if (!entryPoint.test(target) && (folder === own.folder || isLower)) return [];
-    return [{ path, line, message: `imports ${specifier}, which is not in a lower layer` }];
+    const part = target && locate(target)?.part;
+    if (target === undefined || part === undefined) return [];
+    const isAllowed = listedAs(part) === listedAs(own.part) || rowOf(part) > rowOf(own.part);
+    if (isAllowed && !entryPoint.test(target)) return [];
+    const message = `imports ${specifier}, which is not in a later row of ARCHITECTURE.md`;
+    return [{ path, line, message }];
   });
+}
+
+/** Returns the listed folders and files that do not exist. */
+export function findStaleLayers(table: Layers, exists: (path: string) => boolean): string[] {
+  return [...table].flatMap(([name, layers]) =>
+    layers
+      .flat()
+      .filter((part) => part !== TOP_LEVEL)
+      .map((part) => `packages/${name}/src/${part}`)
+      .filter((path) => !exists(path)),
+  );
 }
 
 const offline = /^packages\/(?:client\/src\/api|(?:node|coordination|jobs|simulator)\/src)\//;
