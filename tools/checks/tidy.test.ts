@@ -30,6 +30,7 @@ import {
 } from "./tidy/layers.js";
 import { findDeadLinks } from "./tidy/links.js";
 import { findDeadCitations, findOldVersions } from "./tidy/manual.js";
+import { findStaleNames } from "./tidy/map-names.js";
 import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
 import { findImpurity } from "./tidy/purity.js";
 import { sourceFile, type Violation } from "./tidy/source.js";
@@ -129,6 +130,10 @@ describe("the sources of this checkout", () => {
 
   it("match the table of packages in ARCHITECTURE.md", () => {
     expectNone(findMapMismatches(readText("ARCHITECTURE.md"), files));
+  });
+
+  it("have every path, class and function that ARCHITECTURE.md names", () => {
+    expectNone(findStaleNames(readText("ARCHITECTURE.md"), listPaths(), files));
   });
 
   it("keep names for old programs in a legacy file that only the entry point imports", () => {
