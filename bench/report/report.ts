@@ -1,8 +1,9 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { drawBarChart } from "./bar-chart.js";
+import { withSpeedSection } from "./readme-section.js";
 import { resultsPage } from "./results-page.js";
 import { updatedBy } from "./runs.js";
 import { questionsOf, readingsOf, userPage } from "./user-page.js";
@@ -10,7 +11,7 @@ import { questionsOf, readingsOf, userPage } from "./user-page.js";
 const chartFolder = "docs/benchmarks";
 
 export const REPORT_HELP = `report    generates docs/benchmarks.md, its charts and docs/internals/benchmark-results.md from a run's
-          results. Later files replace the scenarios that they have.
+          results, and the README's figures. Later files replace the scenarios that they have.
   --json FILE          also write the merged results to FILE`;
 
 /** Replaces the generated pages and charts under `root`, and prints their paths. */
@@ -23,6 +24,8 @@ export function report(root: string, args: readonly string[]): number {
   if (positionals.length === 0) throw new RangeError("report needs a file");
   const result = positionals.map(readBenchResult).reduce(updatedBy);
   const files = reportFiles(result);
+  const readme = readFileSync(join(root, "README.md"), "utf8");
+  files.set("README.md", withSpeedSection(readme, questionsOf(result)));
   rmSync(join(root, chartFolder), { recursive: true, force: true });
   mkdirSync(join(root, chartFolder));
   for (const [path, text] of files) {

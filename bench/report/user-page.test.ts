@@ -5,8 +5,10 @@ import { type BenchResult, readBenchResult } from "../bench-result.js";
 import { newestRelease } from "../regress.js";
 import { drawBarChart } from "./bar-chart.js";
 import { readCell } from "./readings.js";
+import { withSpeedSection } from "./readme-section.js";
 import { reportFiles } from "./report.js";
 import { updatedBy } from "./runs.js";
+import { questionsOf } from "./user-page.js";
 
 const root = join(import.meta.dirname, "..", "..");
 const recorded = readBenchResult(newestRelease(join(root, "bench", "results"))!);
@@ -88,6 +90,20 @@ describe("the benchmarks page for users", () => {
   ])("reads the cell %s", (cell, reading) => {
     const jobs = { ...recorded.jobs!, table: { header: ["what", "a"], rows: [["b", cell]] } };
     expect(readCell(jobs, 0, "a")).toMatchObject(reading);
+  });
+});
+
+describe("the README's figures", () => {
+  const readme = readFileSync(join(root, "README.md"), "utf8");
+
+  it("are generated from the newest results in bench/results", () => {
+    expect(readme).toBe(withSpeedSection(readme, questionsOf(recorded)));
+  });
+
+  it("compare a guest with Valkey, and the host with SQLite", () => {
+    const text = withSpeedSection(readme, questionsOf(made));
+    expect(text).toContain("against Valkey | **0.50×** | **0.50×** |");
+    expect(text).toContain("against SQLite | 8.0× | 8.0× |");
   });
 });
 

@@ -100,7 +100,7 @@ function readingCell(reading: Reading | undefined): string {
   return figure(reading) + (reading.spread > 0 ? ` ±${percent(reading.spread)}` : "");
 }
 
-function ratioCell(ratio: number | undefined): string {
+export function ratioCell(ratio: number | undefined): string {
   if (ratio === undefined) return "";
   return isLoss(ratio) ? `**${ratioText(ratio)}×**` : `${ratioText(ratio)}×`;
 }

@@ -20,6 +20,7 @@ async function prepare(page: string) {
     if (name === false) continue;
     const moved = code
       .replace(/\b3000\b/, `${port}, "127.0.0.1"`)
+      .replace('"pause", 10_000', '"pause", 100')
       .replace('"./data"', JSON.stringify(join(folder, "data")));
     writeFileSync(join(folder, name), moved);
   }
@@ -53,12 +54,12 @@ async function readUntil(events: Response, text: string): Promise<void> {
 }
 
 describe("the server", { timeout }, () => {
-  it("in the README runs the job that its route adds", async () => {
+  it("in the README runs the steps of the job that its route adds", async () => {
     const { folder, url } = await prepare("README.md");
     const server = start(folder, "server.mjs");
     await server.prints("listening");
     expect((await fetch(`${url}/signup?name=ann`)).status).toBe(202);
-    await server.prints("welcome, ann");
+    await server.prints("listening\nwelcome, ann\ntips for ann\n");
   });
 
   it("of the web application ships an order after a crash, and reports that live", async () => {
