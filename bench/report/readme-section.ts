@@ -13,7 +13,7 @@ const comparisons = [
   ],
   ["Writes from another process, against Valkey", "redis", "Put, N caller", "Guest vs. Valkey"],
   [
-    "Writes in the [host](docs/glossary.md#processes-and-files), against SQLite",
+    "Writes in the [host](docs/embedding.md#several-processes-one-directory), against SQLite",
     "sqlite",
     "Put, N caller",
     "Host vs. SQLite",
