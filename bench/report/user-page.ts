@@ -18,7 +18,7 @@ const introduction = [
 ];
 
 const legend = [
-  "The **host** is the process that runs the store of a `SharedEngine`. A **guest** is any other process that opens the same directory. A guest sends its calls to the host, as a Redis client sends its calls to the server.",
+  "We measure both the [host and a guest](embedding.md#several-processes-one-directory) of a `SharedEngine`. A guest sends its calls to the host, as a Redis client sends its calls to the server.",
   "A **caller** makes one call, waits for the result, and then makes the next call.",
   "A figure is the median of several repetitions. The percentage after ± is the whole distance from the lowest repetition to the highest.",
   "A ratio (**vs.**) above 1 means that d-engine is better. Ratios below 1, where d-engine loses, are bold. A ratio is taken within each repetition, so it can differ from the ratio of the two medians.",
