@@ -25,7 +25,7 @@ const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 const oneByOne = {
   /** Compatibility with released data, programs and output, plus one multi-process cluster. */
   walk: [
-    "tools/checks/compatibility/{stored-data,programs}/!(later-releases|earlier-releases).test.ts",
+    "tools/checks/compatibility/{stored-data,programs}/!(later-releases|earlier-releases|interrupted-conversion).test.ts",
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
@@ -43,7 +43,8 @@ const oneByOne = {
     "tools/checks/{interop,packages}/**/!(dbos).test.ts",
     "tools/checks/readme{,-servers}.test.ts",
     "tools/checks/compatibility/programs/earlier-releases.test.ts",
-    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+    "tools/checks/compatibility/stored-data/{later-releases,interrupted-conversion}.test.ts",
+    "tools/build/one-package/footprint.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
     "tools/checks/compatibility/types/all-releases.test.ts",
@@ -58,7 +59,8 @@ const oneByOne = {
    */
   simulations: [
     "packages/simulator/src/{run-plan,after-loss}.test.ts",
-    "packages/simulator/src/scenarios/{disks,members,turns}.test.ts",
+    "packages/simulator/src/scenarios/{disks,members,turns,moves}.test.ts",
+    "packages/simulator/src/checkers/linearizability.test.ts",
     "packages/simulator/src/scenarios/{checkpoints,elections,lifetimes,replacement,snapshots,votes}.test.ts",
     "packages/d-engine/src/{shared/handover,transact-simulation}.test.ts",
     "packages/jobs/test/{faults,feature-faults,generated/handlers,generated/output}.test.ts",

@@ -127,7 +127,7 @@ describe("the all-in-one package", () => {
       // The heap's size varies by about 200 KB between runs, which this many schedules outweigh.
       say(((await add(100, 3_100)) - before) / 3_000);`);
     expect(await next()).toBeLessThan(5_000);
-  });
+  }, 240_000);
 
   it("serves the console from its own entry", async () => {
     const { next } = start(`
