@@ -32,9 +32,10 @@ describe("EmbeddedClient", () => {
     }
   });
 
-  it("returns copies, so modifying a result does not affect the store", async () => {
+  it.each([3, 30_000])("returns copies of %i bytes, which the caller may modify", async (bytes) => {
+    const text = "a".repeat(bytes);
     const client = (await readyEngine()).client();
-    await client.put("k", "abc");
+    await client.put("k", text);
     const [scanned] = (await client.scanPrefix("k")).entries;
     const results = [
       await client.get("k"),
@@ -44,7 +45,7 @@ describe("EmbeddedClient", () => {
       scanned?.key,
     ];
     for (const bytes of results) bytes?.fill(0);
-    expect(await client.getString("k")).toBe("abc");
+    expect(await client.getString("k")).toBe(text);
   });
 
   it("copies its arguments synchronously", async () => {
