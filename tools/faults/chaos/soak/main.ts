@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { judgeSoak, type SoakVerdict } from "./judge-soak.js";
+import { rowOf } from "./measures.js";
 import { runSoak } from "./run-soak.js";
 import { graphOf } from "./soak-graph.js";
 import type { SoakLine } from "./soak-lines.js";
@@ -77,15 +78,7 @@ function run({ out, ...settings }: Settings): Promise<readonly SoakLine[]> {
 }
 
 function print({ problems, measures }: SoakVerdict): void {
-  const signed = (value: number): string => `${value < 0 ? "" : "+"}${value.toFixed(1)}`;
-  for (const { what, unit, level, growth, bound } of measures) {
-    const { perHour, least, most } = growth;
-    const interval = `${signed(least)} to ${signed(most)}`;
-    const trend = `${signed(perHour)} ${unit}`.trim();
-    console.log(
-      `${what.padEnd(34)} ${level.toFixed(1).padStart(7)}; in an hour ${trend} (${interval}; at most ${bound})`,
-    );
-  }
+  for (const measure of measures) console.log(rowOf(measure));
   if (measures.length === 0) console.log("the run was too short to judge growth");
   for (const problem of problems) console.log(`FOUND: ${problem}`);
   if (problems.length === 0) console.log("nothing acknowledged is missing, nothing grows");

@@ -2,7 +2,7 @@ import type { FaultName } from "../faults/fault-deck.js";
 import { drawChart, type Mark, type Series } from "./chart.js";
 import { livesOf } from "./lives.js";
 import type { FaultLine, LoadLine, NodeLine, SoakLine } from "./soak-lines.js";
-import { type Point, thinned } from "./trend.js";
+import { type Point, pointsOf, thinned } from "./trend.js";
 
 const mebibyte = 1024 * 1024;
 const pointsPerLineMax = 200;
@@ -89,15 +89,12 @@ function seriesOf(
   }));
 }
 
-function points<Line extends { readonly atS: number }>(
+/** Returns few enough points to draw. */
+export function points<Line extends { readonly atS: number }>(
   lines: readonly Line[],
   of: (line: Line) => number | undefined,
 ): readonly Point[] {
-  const all = lines.flatMap((line) => {
-    const value = of(line);
-    return value === undefined ? [] : [{ atH: line.atS / 3600, value }];
-  });
-  return thinned(all, pointsPerLineMax);
+  return thinned(pointsOf(lines, of), pointsPerLineMax);
 }
 
 function markOf({ name, fromS, untilS }: FaultLine): Mark {

@@ -62,3 +62,14 @@ export function thinned(points: readonly Point[], countMax: number): readonly Po
     };
   });
 }
+
+/** Returns a point for each line that has the value. */
+export function pointsOf<Line extends { readonly atS: number }>(
+  lines: readonly Line[],
+  of: (line: Line) => number | undefined,
+): Point[] {
+  return lines.flatMap((line) => {
+    const value = of(line);
+    return value === undefined ? [] : [{ atH: line.atS / 3600, value }];
+  });
+}
