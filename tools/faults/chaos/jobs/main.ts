@@ -6,8 +6,12 @@ import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { buildOf, commitOf } from "../versions/old-build.js";
 import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.js";
+import { TREND_MINUTES_MIN } from "./application/application-plan.js";
+import { playApplication, reportApplication } from "./application/play-application.js";
 import type { RoundOptions } from "./participant-process.js";
 import { APIS, ROUNDS, replayCommand } from "./plan.js";
+
+const roundNames = [...ALL_ROUNDS, "application"] as const;
 
 const help = `Runs jobs through queue() and BullMQ in processes that share a directory, and kills and blocks
 those processes. Payloads, results and errors range from 0 bytes to beyond the limit. Each seed has
@@ -23,18 +27,23 @@ With --old, these further rounds run only if --round names them. The last three 
   crashes   A job that kills its worker must fail alone, and slots must fill after a crash loop.
   steps     Steps fill the store. Every job must end, concurrency must hold, and failed jobs stay.
 
+The round application runs only if --round names it. A shop runs for --minutes (default 1) through an
+upgrade, deploys, kills and a restore. Its books must balance. From ${TREND_MINUTES_MIN} minutes on, its memory,
+descriptors and disk must also stay flat, and its journal and chart are kept.
+
 Usage: npm run job-faults -- [options]
 
   --seed N        the first seed; repeats a run's plans, but not its timing (default: random)
   --seeds N       number of consecutive seeds (default 1)
   --minutes N     start new seeds for this long instead
   --api NAME      only ${APIS.join(" or ")}
-  --round NAME    only one of ${ALL_ROUNDS.join(", ")}
+  --round NAME    only one of ${roundNames.join(", ")}
   --quick         block for 1 to 3 s only; otherwise one block per round lasts 12 to 35 s.
                   In the further rounds, also run fewer jobs and faults
   --build PATH    test another built checkout
   --old REVISION  test a commit of this repository, built once in DIR/versions
   --dir DIR       folder for data and journals, kept after a failure (default ./.chaos)
+  --judge FOLDER  judge and draw the journal of an earlier round application instead
   --help
 
 Exit codes: 0 passed, 1 a guarantee was broken or a round proved too little, 2 bad arguments.`;
@@ -51,6 +60,7 @@ function parse() {
       build: { type: "string" },
       old: { type: "string" },
       dir: { type: "string", default: ".chaos" },
+      judge: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
@@ -61,7 +71,16 @@ function parse() {
   if (build !== undefined && !existsSync(join(build, "lib", "jobs.cjs"))) {
     throw new RangeError(`--build must be a built checkout, but ${build} has no lib/jobs.cjs`);
   }
-  const rounds = chosen("round", values.round, old && !values.round ? ROUNDS : ALL_ROUNDS);
+  const usual = old ? ROUNDS : ALL_ROUNDS;
+  const named = chosen("round", values.round, values.round ? roundNames : usual);
+  const rounds = named.filter((round) => round !== "application");
+  const isApplication = named.includes("application");
+  if (isApplication && (seeds || values.quick))
+    throw new RangeError("the round application takes --minutes instead of --seeds or --quick");
+  if (values.judge !== undefined && !existsSync(join(values.judge, "journal.jsonl")))
+    throw new RangeError(
+      `--judge must be a round's folder, but ${values.judge} has no journal.jsonl`,
+    );
   if (values.api === "bullmq" && !rounds.some((round) => roundOptions(0, "bullmq", round, "full")))
     throw new RangeError(`the round ${values.round} needs --api queue`);
   const unlimited = Number.POSITIVE_INFINITY;
@@ -71,6 +90,8 @@ function parse() {
     durationMs: minutes === undefined ? unlimited : integer("minutes", minutes, 1) * 60_000,
     apis: chosen("api", values.api, APIS),
     rounds,
+    applicationMinutes: isApplication ? integer("minutes", minutes ?? "1", 1) : undefined,
+    judge: values.judge,
     hasLongBlock: !values.quick,
     build: build && resolve(build),
     old,
@@ -125,7 +146,16 @@ async function play(
 async function main(settings: Settings): Promise<number> {
   const { firstSeed, seeds, durationMs, apis, hasLongBlock } = settings;
   const scale = hasLongBlock ? "full" : "quick";
+  if (settings.judge !== undefined) return reportApplication(settings.judge) ? 0 : 1;
   const build = await buildUnderTest(settings);
+  const { applicationMinutes: minutes, dir } = settings;
+  if (minutes !== undefined)
+    return (await playApplication(
+      { round: "application", seed: firstSeed, minutes },
+      { build, dir },
+    ))
+      ? 0
+      : 1;
   const endMs = performance.now() + durationMs;
   const passed: boolean[] = [];
   for (let seed = firstSeed; seed < firstSeed + seeds && performance.now() < endMs; seed++) {

@@ -4,6 +4,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eachLine } from "@d-engine/harness";
 import type * as Engines from "d-engine";
+import { shopSettings } from "./application/application-plan.js";
+import { planned } from "./application/shop.js";
+import { ShopProcess } from "./application/shop-process.js";
 import { bullmqApi } from "./bullmq-api.js";
 import { ProcessActor } from "./features/process-actor.js";
 import { Journal } from "./journal.js";
@@ -18,7 +21,6 @@ import { drawSetbackPlan, isSetback } from "./setbacks/setback-plan.js";
 const setup = JSON.parse(process.argv[2]!) as ParticipantSetup;
 const { build, folder, mayHost, planOptions } = setup;
 const plan = "api" in planOptions ? drawPlan(planOptions) : undefined;
-const storeBytesMax = (isSetback(planOptions) ? drawSetbackPlan(planOptions) : plan)?.storeBytesMax;
 const journal = new Journal(folder);
 /** The checks of the round `features` replay the whole history. */
 const wholeHistory = { historyEventsMax: 10_000_000, historyBytesMax: 1_024 ** 3 };
@@ -26,15 +28,26 @@ const wholeHistory = { historyEventsMax: 10_000_000, historyBytesMax: 1_024 ** 3
 const load = createRequire(join(build, "package.json"));
 
 function onError(error: unknown): void {
-  if (error instanceof HandlerError) return;
+  if (error instanceof HandlerError || String(error).includes(planned)) return;
   const { code = "", message = error } = Object(error);
   journal.write({ kind: "reported", code: String(code), message: String(message).slice(0, 300) });
+}
+
+function settingsOfRound(): Partial<Engines.SharedConfig> {
+  if (planOptions.round === "application")
+    return {
+      ...shopSettings(planOptions, folder),
+      logger: { info: () => undefined, warn: onError, error: onError },
+    };
+  const storeBytesMax = (isSetback(planOptions) ? drawSetbackPlan(planOptions) : plan)
+    ?.storeBytesMax;
+  return storeBytesMax ? { storeBytesMax } : wholeHistory;
 }
 
 /** Tries again while the host is blocked, or while there is none and this process may not host. */
 async function startEngine(): Promise<Engines.SharedEngine> {
   const { SharedEngine } = load("d-engine") as typeof Engines;
-  const settings = { mayHost, ...(storeBytesMax ? { storeBytesMax } : wholeHistory) };
+  const settings = { mayHost, ...settingsOfRound() };
   for (;;) {
     try {
       return await SharedEngine.start(join(folder, "data"), settings);
@@ -46,6 +59,7 @@ async function startEngine(): Promise<Engines.SharedEngine> {
 }
 
 function roleOf(engine: Engines.SharedEngine): object {
+  if (planOptions.round === "application") return new ShopProcess(engine, folder, load, onError);
   if (isSetback(planOptions)) return new SetbackActor(engine.client(), folder, load);
   if (plan === undefined) return new ProcessActor(engine, setup, load);
   const apiSetup = { plan, client: engine.client(), load, onError };

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
+import type { ApplicationOptions } from "./application/application-plan.js";
 import type { FeatureOptions } from "./features/feature-plan.js";
 import type { PlanOptions } from "./plan.js";
 import type { SetbackOptions } from "./setbacks/setback-plan.js";
@@ -17,7 +18,7 @@ export interface RoundSetup<Options = RoundOptions> {
   readonly planOptions: Options;
 }
 
-export interface ParticipantSetup extends RoundSetup {
+export interface ParticipantSetup extends RoundSetup<RoundOptions | ApplicationOptions> {
   readonly mayHost: boolean;
 }
 
@@ -59,7 +60,7 @@ export class ParticipantProcess<Role> implements Calls<Role> {
 
   /** Calls `onCrash` with the end of the output if the process exits without being killed. */
   constructor(setup: ParticipantSetup, onCrash: (message: string) => void) {
-    const child = spawnScript({ prefix: [], script, args: [JSON.stringify(setup)] });
+    const child = spawnScript({ execArgs: ["--expose-gc"], script, args: [JSON.stringify(setup)] });
     this.#child = child;
     let output = "";
     eachLine(child.stderr!, (line) => {

@@ -29,7 +29,7 @@ export interface Signal {
 
 /** Each thread or process of an isolated worker takes long to start. */
 const isolatedConcurrencyMax = 2;
-const permanentKey = /^\w+\/(live\/(config|wake|delay|cancel|orphans)|history\/[0-8])$/;
+export const permanentKey = /^\w+\/(live\/(config|wake|delay|cancel|orphans)|history\/[0-8])$/;
 const codesOfBugs = ["INVALID_REQUEST", "INVALID_RESPONSE", "VERSION_MISMATCH"];
 const namesOfBugs = ["TypeError", "RangeError", "InvariantViolation", "PermanentFailure"];
 

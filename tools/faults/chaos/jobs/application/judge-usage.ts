@@ -1,0 +1,81 @@
+import {
+  excessesOf,
+  inMebibytes,
+  type Measure,
+  measureAll,
+  PROCESS_QUANTITIES,
+  type Quantity,
+} from "../../soak/measures.js";
+import type { Usage } from "../../soak/read-usage.js";
+import { median } from "../../soak/trend.js";
+import type { Violation } from "../history.js";
+import { TREND_MINUTES_MIN } from "./application-plan.js";
+import type { ShopEntry, StoreSample } from "./shop-events.js";
+
+/** Only the host's samples have the figures of the store. */
+export type Sample = Usage & Partial<StoreSample> & { readonly atS: number };
+
+export interface UsageVerdict {
+  readonly measures: readonly Measure[];
+  readonly violations: readonly Violation[];
+  /** What the run was meant to reach, but has not. */
+  readonly missed: readonly string[];
+}
+
+export const STORE_QUANTITIES: readonly Quantity<Sample>[] = [
+  { what: "keys", unit: "", bound: 1_500, of: ({ keys }) => keys },
+  { what: "data directory", unit: "MiB", bound: 24, of: (one) => inMebibytes(one.dataBytes) },
+  { what: "backups", unit: "MiB", bound: 24, of: (one) => inMebibytes(one.backupBytes) },
+];
+/** The manual tells users to plan for this multiple of their data. */
+const pageFileRatioMax = 3;
+
+/** Returns the samples of each process. */
+export function samplesOf(entries: readonly ShopEntry[], beganMs: number): Sample[][] {
+  const samples = entries.filter((entry) => entry.kind === "sample");
+  return [...new Set(samples.map(({ pid }) => pid))].map((pid) =>
+    samples
+      .filter((sample) => sample.pid === pid)
+      .map(({ usage, store, atMs }) => ({ ...usage, ...store, atS: (atMs - beganMs) / 1_000 })),
+  );
+}
+
+/** Judges the second half of a run, in which caches, history and backups have reached their limits. */
+export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVerdict {
+  const [fromS, untilS] = [minutes * 30, minutes * 60];
+  const isJudged = ({ atS }: Sample) => atS >= fromS && atS <= untilS;
+  const ratio = median(
+    lives
+      .flat()
+      .filter(isJudged)
+      .flatMap(({ pageFileBytes = 0, pageLiveBytes }) =>
+        pageLiveBytes ? pageFileBytes / pageLiveBytes : [],
+      ),
+  );
+  const message = `they take ${ratio.toFixed(1)} times the size of their live pages`;
+  const violations = ratio > pageFileRatioMax ? [{ rule: "page files are cleaned", message }] : [];
+  if (minutes < TREND_MINUTES_MIN) return { measures: [], violations, missed: [] };
+
+  const survivors = lives
+    .filter((life) => life[0]!.atS <= fromS && life.at(-1)!.atS >= untilS - 60)
+    .map((life) => life.filter(isJudged))
+    .filter((life) => life.length >= minutes);
+  const host = survivors.find((life) => life.every(({ keys }) => keys !== undefined));
+  const guest = survivors.find((life) => life.every(({ keys }) => keys === undefined));
+  if (host === undefined || guest === undefined)
+    return {
+      measures: [],
+      violations,
+      missed: ["a host and a guest must be sampled throughout the second half"],
+    };
+  if (host.at(-1)!.cleanings === host[0]!.cleanings)
+    violations.push({ rule: "page files are cleaned", message: "the second half had no cleaning" });
+  const measures = [
+    ...measureAll<Sample>(PROCESS_QUANTITIES, "the host", host),
+    ...measureAll<Sample>(PROCESS_QUANTITIES, "the guest", guest),
+    ...measureAll(STORE_QUANTITIES, "the store", host),
+  ];
+  for (const message of excessesOf(measures))
+    violations.push({ rule: "usage stays flat", message });
+  return { measures, violations, missed: [] };
+}

@@ -1,0 +1,60 @@
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "@d-engine/harness";
+import { buildOf, commitOf } from "../../versions/old-build.js";
+import { Journal } from "../journal.js";
+import { applicationGraph } from "./application-graph.js";
+import { type ApplicationOptions, TREND_MINUTES_MIN } from "./application-plan.js";
+import { applicationReport } from "./application-report.js";
+import { ApplicationRound } from "./application-round.js";
+import type { ShopEvent } from "./shop-events.js";
+
+/** The release 0.4.0, which is the first with steps and backups. */
+const oldRelease = "2ab8b308";
+
+/** Runs the round `application`, prints its report, and resolves to whether it has passed. */
+export async function playApplication(
+  planOptions: ApplicationOptions,
+  { build, dir }: { readonly build: string; readonly dir: string },
+): Promise<boolean> {
+  const { seed, minutes } = planOptions;
+  const commit = await commitOf(oldRelease, ROOT).catch(() => undefined);
+  console.error(
+    commit
+      ? `building ${oldRelease} unless it is cached …`
+      : `skipping the upgrade: this clone does not have commit ${oldRelease}`,
+  );
+  const oldBuild =
+    commit && (await buildOf(commit, { root: ROOT, folder: join(dir, "versions") })).root;
+  const folder = join(dir, `jobs-${seed}-application-pid-${process.pid}`);
+  mkdirSync(folder, { recursive: true });
+  console.error(`seed ${seed}`);
+  await new ApplicationRound({ planOptions, build, folder }).run(oldBuild);
+  if (!reportApplication(folder)) {
+    const target = build === ROOT ? "" : ` --build ${build}`;
+    console.log(`data, journal and chart: ${folder}`);
+    console.log(
+      `replay: npm run job-faults -- --round application --minutes ${minutes} --seed ${seed}${target}`,
+    );
+    return false;
+  }
+  const keepsJournal = minutes >= TREND_MINUTES_MIN;
+  for (const part of keepsJournal ? ["data", "backups"] : ["."])
+    rmSync(join(folder, part), { recursive: true });
+  if (keepsJournal) console.log(`journal and chart: ${folder}`);
+  return true;
+}
+
+/** Judges and draws the journal in `folder`, and returns whether its run has passed. */
+export function reportApplication(folder: string): boolean {
+  using journal = new Journal<ShopEvent>(folder);
+  const entries = journal.read();
+  const { summary, failures } = applicationReport(entries);
+  console.log(
+    [summary, ...failures, `the round has ${failures.length === 0 ? "passed" : "FAILED"}`].join(
+      "\n",
+    ),
+  );
+  writeFileSync(join(folder, "application.svg"), applicationGraph(entries));
+  return failures.length === 0;
+}
