@@ -15,6 +15,12 @@ export interface DataDisk {
   spareBytes(): number;
 }
 
+/**
+ * Each round trip to the thread pool waits for the application's event loop, and a new host uploads
+ * nothing until it has listed the target.
+ */
+const statsAtOnce = 128;
+
 /** Keeps backups as files in a directory, which the first backup creates. */
 export class DirectoryTarget implements BackupTarget {
   readonly #path: string;
@@ -34,10 +40,14 @@ export class DirectoryTarget implements BackupTarget {
   list(after = ""): Promise<TargetEntry[]> {
     return naming("reading", this.#path, async () => {
       const entries: TargetEntry[] = [];
-      for (const name of (await readdir(this.#path).catch(unlessMissing)) ?? []) {
-        if (!name.startsWith(BACKUP_NAME_START) || name <= after) continue;
-        const found = await stat(this.describe(name)).catch(unlessMissing);
-        if (found?.isFile()) entries.push({ name, bytes: found.size });
+      const all = (await readdir(this.#path).catch(unlessMissing)) ?? [];
+      const names = all.filter((name) => name.startsWith(BACKUP_NAME_START) && name > after);
+      for (let from = 0; from < names.length; from += statsAtOnce) {
+        const batch = names.slice(from, from + statsAtOnce).map(async (name) => {
+          const found = await stat(this.describe(name)).catch(unlessMissing);
+          return found?.isFile() ? [{ name, bytes: found.size }] : [];
+        });
+        entries.push(...(await Promise.all(batch)).flat());
       }
       return entries;
     });
