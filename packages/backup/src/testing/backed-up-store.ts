@@ -44,6 +44,8 @@ export class BackedUpStore {
   author = "aaaaaaaa";
   place = (++stores).toString(16).padStart(8, "0");
   isDamaged = false;
+  /** Called before a full backup reads the store. */
+  onSnapshot: (() => Promise<void>) | undefined;
   /** The index of a log entry that cannot be read. */
   damagedEntry = -1;
   /** How far this machine's wall clock is ahead of the target's. */
@@ -207,7 +209,8 @@ export class BackedUpStore {
       leads: () => this.leads,
       isAlone: () => true,
       catchUp: async () => this.#progress(),
-      withSnapshot: (_, use) => {
+      withSnapshot: async (_, use) => {
+        if (this.onSnapshot) await this.onSnapshot();
         const { lastApplied: index, revision } = machine;
         const [pieces, createdAtMs] = [sealedBackup(this.#frozen(), undefined), this.#wallMs()];
         return use({ pieces, bytes: machine.bytes, index, revision, createdAtMs });

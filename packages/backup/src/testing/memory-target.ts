@@ -15,6 +15,8 @@ export class MemoryTarget {
   onRead: ((name: string) => Promise<void> | undefined) | undefined;
   listedEntries = 0;
   readonly files = new Map<string, Buffer>();
+  /** The names of uploads that a crash has interrupted. */
+  readonly unfinished = new Set<string>();
   readonly calls: string[] = [];
 
   readonly clock = { nowMs: () => this.nowMs, wallMs: () => this.nowMs + this.skewMs };
@@ -68,7 +70,9 @@ export class MemoryTarget {
         call("remove");
         this.files.delete(name);
       },
-      removeUnfinished: async () => undefined,
+      removeUnfinished: async (isOurs) => {
+        for (const name of this.unfinished) if (isOurs(name)) this.unfinished.delete(name);
+      },
     };
   }
 }

@@ -20,6 +20,8 @@ import { expiredObjects } from "./retention.js";
 import { findStartMistake } from "./start-mistakes.js";
 
 export interface BackupSeriesSetup {
+  /** Called when a listing has shown that pieces can be uploaded, before any full backup. */
+  readonly onResumed: () => void;
   readonly node: BackedUpNode;
   readonly settings: ResolvedBackupSettings;
   readonly key: BackupKey;
@@ -92,6 +94,7 @@ export class BackupSeries {
   async update(target: BackupTarget, signal: AbortSignal): Promise<void> {
     const { settings, continuous, counters } = this.#setup;
     const listed = await this.#list(target, signal);
+    if (continuous?.base !== undefined) this.#setup.onResumed();
     const { state, nowMs } = listed;
     const newest = listed.store.backups.filter(this.#ownedIn(listed)).at(-1);
     this.newestRevision = newest?.revision ?? 0;
@@ -294,6 +297,10 @@ export class BackupSeries {
     if (settings.backupsKept === 0 || node.isDamaged()) return;
     const [isOwn, base] = [this.#ownedIn(listed), continuous?.base];
     const expired = expiredObjects({ ...listed, isOwn, base, settings });
+    // An earlier line expires only once its store has stopped, so its uploads will never finish.
+    const stopped = new Set(expired.map(({ line }) => line).filter((id) => id !== listed.store.id));
+    const isOrphaned = (name: string) => stopped.has(parseName(name)?.line ?? "");
+    if (stopped.size > 0) await this.#cleanUp(signal, () => target.removeUnfinished(isOrphaned));
     await this.#remove(target, [...expired, ...(continuous?.unneeded(listed.store) ?? [])], signal);
   }
 

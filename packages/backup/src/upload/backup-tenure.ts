@@ -1,5 +1,5 @@
 import type { BackupReport } from "@d-engine/client";
-import { Backoff, type Clock, EngineError, type Logger } from "@d-engine/core";
+import { Backoff, type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
 import type { BackupKey } from "../format/backup-key.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackupTarget } from "../targets/backup-target.js";
@@ -44,6 +44,7 @@ export class BackupTenure {
   readonly #setup: BackupTenureSetup;
   readonly #series: BackupSeries;
   readonly #ended = new AbortController();
+  readonly #awaitingBase = new Set<() => void>();
   readonly #retries: Backoff;
   /** When to list the target next, or `undefined` to wait for the first write. */
   #dueAtMs: number | undefined;
@@ -66,7 +67,16 @@ export class BackupTenure {
     const line = new OwnLine(setup);
     this.#line = line;
     this.#listings = new Listings({ ...setup, continuous, line });
-    this.#series = new BackupSeries({ ...setup, continuous, line, listings: this.#listings });
+    const onResumed = () => {
+      for (const resume of this.#awaitingBase) resume();
+    };
+    this.#series = new BackupSeries({
+      ...setup,
+      onResumed,
+      continuous,
+      line,
+      listings: this.#listings,
+    });
     const maxMs = Math.min(retryPolicy.maxMs, backupIntervalMs);
     this.#retries = new Backoff({ ...retryPolicy, maxMs });
     this.#dueAtMs = setup.clock.wallMs();
@@ -124,7 +134,7 @@ export class BackupTenure {
     if (continuous === undefined || uploads === undefined) return;
     // The first round may find that the series is broken.
     for (let round = 0; round < 2; round++) {
-      if (continuous.base === undefined) await this.upkeep.pending;
+      if (continuous.base === undefined) await this.#upkeepOrBase();
       if (continuous.base === undefined) {
         if (continuous.pending === undefined && !this.#series.savesEmptyStore) return;
         await this.#checked();
@@ -143,6 +153,19 @@ export class BackupTenure {
   /** Aborts what is running. */
   end(): void {
     this.#ended.abort(new EngineError("CLOSED", "the node is closing or no longer leads"));
+  }
+
+  /** Waits for `upkeep`, but not for a full backup that follows once it has found a series. */
+  async #upkeepOrBase(): Promise<void> {
+    const { pending } = this.upkeep;
+    if (pending === undefined) return;
+    await new Promise<void>((resolve) => {
+      this.#awaitingBase.add(resolve);
+      void pending.then(() => {
+        this.#awaitingBase.delete(resolve);
+        resolve();
+      });
+    });
   }
 
   async #checked(): Promise<void> {
@@ -216,6 +239,8 @@ export class BackupTenure {
     const isRepeated = this.#failure !== undefined;
     this.#failure = error;
     if (signal.aborted) return logger.info(`backup interrupted: ${signal.reason.message}`);
+    // A closing node aborts its snapshots before it ends the tenure.
+    if (isEngineError(error, "CLOSED")) return logger.info(`backup interrupted: ${error.message}`);
     // No piece is uploaded before a listing has succeeded, and trying one costs little.
     const isUrgent =
       this.continuous !== undefined && !this.continuous.base && !this.#series.hasListed;

@@ -1,3 +1,4 @@
+import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { restorableSpans } from "../catalog/restorable-spans.js";
 import { readCatalog } from "../catalog/stored-line.js";
@@ -343,6 +344,26 @@ describe("the revision of backUp", () => {
 });
 
 describe("a stop", () => {
+  it("soon after a takeover does not let the last writes wait for a full backup", async () => {
+    const store = await withPieces(0);
+    store.target.nowMs += hour;
+    store.onSnapshot = () => new Promise(() => undefined);
+    const scheduler = store.start();
+    store.put();
+    await scheduler.close(1);
+    expect((await store.load()).revision).toBe(2);
+  });
+
+  it("does not count a full backup that it interrupts as a failure", async () => {
+    const store = await withPieces(0);
+    store.target.nowMs += hour;
+    store.put();
+    store.onSnapshot = () => Promise.reject(new EngineError("CLOSED", "the engine is closing"));
+    await store.stop();
+    expect(store.lines.at(-1)).toBe("backup interrupted: the engine is closing");
+    expect(store.scheduler.counters.failed).toBe(0);
+  });
+
   it("uploads the writes before and during the close, even without leadership", async () => {
     const store = new BackedUpStore();
     store.put();

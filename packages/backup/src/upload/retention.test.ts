@@ -48,6 +48,21 @@ describe("retention", () => {
     expect(counts[39]).toBe(counts[19]);
   });
 
+  it("deletes the unfinished upload of a lost machine with its backups", async () => {
+    const lost = await wrote(new BackedUpStore());
+    const { target } = lost;
+    const store = await wrote(await lost.restored());
+    const stranger = await wrote(new BackedUpStore({}, { target }));
+    const names = [lost, stranger].map(
+      (one) => namesOf(one).find((name) => name.endsWith("snapshot"))!,
+    );
+    for (const name of names) target.unfinished.add(name);
+    await store.after(hour, 1);
+    expect([...target.unfinished]).toEqual(names);
+    for (let count = 0; count < 4; count++) await store.after(day, 1);
+    expect([...target.unfinished]).toEqual([names[1]]);
+  });
+
   it("deletes earlier lines, and no other store", async () => {
     const first = await wrote(new BackedUpStore());
     const drill = await first.restored();
