@@ -1,11 +1,9 @@
 import type { KeySelection, Watch } from "@d-engine/client";
-import { isPassing, retryBackoff, scopeOf, WaitBounds } from "@d-engine/coordination/internal";
-import { abortable, EngineError, isEngineError, sleep } from "@d-engine/core";
+import { scopeOf, WaitBounds } from "@d-engine/coordination/internal";
+import { abortable, EngineError, isEngineError } from "@d-engine/core";
 import { type JobRecord, parseRecord } from "./job-record.js";
+import { outlastOutage } from "./outlast-outage.js";
 import type { QueueStore } from "./queue-store.js";
-
-/** A reader waits this long for a store that does not respond. */
-const outageMsMax = 60_000;
 
 interface Watched {
   readonly id: string;
@@ -80,18 +78,8 @@ class JobWatch {
     return abortable(this.#next(), this.#bounds.signal);
   }
 
-  /** Repeats a read while the store is unavailable, as during a slow takeover. */
-  async persist<T>(read: () => Promise<T>): Promise<T> {
-    const { clock } = this.#store;
-    const [backoff, endMs] = [retryBackoff(clock), clock.nowMs() + outageMsMax];
-    for (;;) {
-      try {
-        return await read();
-      } catch (error) {
-        if (!isPassing(error) || clock.nowMs() >= endMs) throw error;
-        await sleep(clock, backoff.nextMs(), { signal: this.#closing.signal });
-      }
-    }
+  persist<T>(read: () => Promise<T>): Promise<T> {
+    return outlastOutage(this.#store.clock, this.#closing.signal, read);
   }
 
   #start(): Promise<unknown> {

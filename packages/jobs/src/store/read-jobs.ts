@@ -14,6 +14,7 @@ import {
   parse,
   parseRecord,
 } from "./job-record.js";
+import { outlastOutage } from "./outlast-outage.js";
 import type { QueueKeys, Span } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 import { readIndex, wholeIndex } from "./read-index.js";
@@ -260,7 +261,9 @@ async function finishedRecord(
   const key = store.keys.job(id);
   const isOpen = (record?: JobRecord) => record?.state === "waiting" || record?.state === "delayed";
   for (;;) {
-    const { entries, revision } = await store.read(key, { signal });
+    const { entries, revision } = await outlastOutage(store.clock, signal, () =>
+      store.read(key, { signal }),
+    );
     const stored = entries[0] && parseRecord(entries[0].value);
     if (!isOpen(stored)) return stored;
     try {

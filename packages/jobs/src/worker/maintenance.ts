@@ -133,8 +133,13 @@ export class Maintenance {
     this.#chores.recover.stop();
     await Promise.allSettled([this.#recovering]);
     if (this.#finished === 0) return;
-    await this.#trim("completed");
-    await this.#trim("failed");
+    try {
+      await this.#trim("completed");
+      await this.#trim("failed");
+    } catch (error) {
+      // A worker that runs out of time leaves the rest to the next one.
+      if (error !== this.#stopped.signal.reason) throw error;
+    }
   }
 
   stop(): void {

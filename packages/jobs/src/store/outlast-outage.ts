@@ -1,0 +1,22 @@
+import { isPassing, retryBackoff } from "@d-engine/coordination/internal";
+import { type Clock, sleep } from "@d-engine/core";
+
+/** A reader waits this long for a store that does not respond. */
+const outageMsMax = 60_000;
+
+/** Repeats a read while the store is unavailable, as during a slow takeover. */
+export async function outlastOutage<T>(
+  clock: Clock,
+  signal: AbortSignal,
+  read: () => Promise<T>,
+): Promise<T> {
+  const [backoff, endMs] = [retryBackoff(clock), clock.nowMs() + outageMsMax];
+  for (;;) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!isPassing(error) || clock.nowMs() >= endMs) throw error;
+      await sleep(clock, backoff.nextMs(), { signal });
+    }
+  }
+}
