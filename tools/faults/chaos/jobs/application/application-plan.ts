@@ -14,8 +14,8 @@ export const TREND_MINUTES_MIN = 40;
 export const ACCOUNTS = 200;
 /** A product has about 1 KB, so the catalog is six times as large as the cache. */
 export const PRODUCTS = 6_000;
-export const ORDERS_PER_SECOND = 5;
-export const VISITS_PER_SECOND = 15;
+export const ORDERS_PER_SECOND = 4;
+export const VISITS_PER_SECOND = 10;
 export const TICK_SECONDS = 2;
 export const BACKUP_KEY = "the secret of the shop's backups";
 

@@ -66,7 +66,7 @@ export function applicationReport(entries: readonly ShopEntry[]): RoundReport {
       ({ atMs, savedBeforeMs }) =>
         `the restore was allowed to lose ${Math.round(atMs - savedBeforeMs)} ms`,
     ),
-    `the shop took ${Math.round(total("cpuMs") / (minutes * 600))} % of a core, and logged ${all("reported").length} warnings and errors`,
+    `the shop took ${Math.round(total("cpuMs") / 1_000)} s of CPU time, and logged ${all("reported").length} warnings and errors`,
     ...usage.measures.map(rowOf),
     ...(minutes < TREND_MINUTES_MIN
       ? [`trends are not judged in a run of under ${TREND_MINUTES_MIN} minutes`]

@@ -16,7 +16,7 @@ import {
 } from "./application-plan.js";
 import { Customers } from "./customers.js";
 import { type Instance, Machine } from "./machine.js";
-import type { ShopEvent } from "./shop-events.js";
+import type { ShopEvent, StoreSample } from "./shop-events.js";
 
 const processes = 3;
 
@@ -29,6 +29,7 @@ export class ApplicationRound {
   readonly #customers: Customers;
   readonly #random: Prng;
   readonly #waitMs: number;
+  #hasCleaned = false;
 
   constructor(setup: RoundSetup<ApplicationOptions>) {
     this.#options = setup.planOptions;
@@ -56,7 +57,7 @@ export class ApplicationRound {
     const reach = (afterMs: number) => sleep(Math.max(0, beganMs + afterMs - machineMs()));
     const closing = new AbortController();
     const load = this.#customers.run(closing.signal);
-    void this.#control.inBackground(this.#sample(closing.signal));
+    void this.#control.inBackground(this.#keepSampling(closing.signal));
     for (const { name, afterMs } of drawIncidents(this.#options)) {
       if (name === "upgrade" && oldBuild === undefined) continue;
       await reach(afterMs);
@@ -70,6 +71,7 @@ export class ApplicationRound {
     this.#journal.write({ kind: "ended", ...this.#customers.counts });
     await this.#unlessStuck("a customer's request", load);
     await this.#unlessStuck("the last jobs", this.#drain());
+    await this.#unlessStuck("the cleaning of page files", this.#awaitCleaning());
     await this.#unlessStuck("the last restore", this.#closeBooks());
   }
 
@@ -79,14 +81,19 @@ export class ApplicationRound {
     await Promise.all(instances.map((instance) => this.#machine.serve(instance)));
   }
 
-  async #sample(signal: AbortSignal): Promise<void> {
-    const machine = this.#machine;
+  async #keepSampling(signal: AbortSignal): Promise<void> {
     for (let count = 1; !signal.aborted; count++) {
-      const isThorough = count % 6 === 0;
-      for (const instance of machine.serving)
-        await machine.attempt(instance, (shop) => shop.call("sample", isThorough));
+      for (const instance of this.#machine.serving) await this.#sample(instance, count % 6 === 0);
       await sleep(Math.min(5_000, this.#waitMs));
     }
+  }
+
+  async #sample(instance: Instance, isThorough: boolean): Promise<StoreSample | undefined> {
+    const sampled = await this.#machine.attempt(instance, (shop) =>
+      shop.call("sample", isThorough),
+    );
+    if (sampled?.value?.cleanings) this.#hasCleaned = true;
+    return sampled?.value;
   }
 
   async #inflict(name: Incident): Promise<void> {
@@ -157,6 +164,14 @@ export class ApplicationRound {
       () => machine.request((shop) => shop.call("leftoverKeys", pids)),
       isLate,
     );
+  }
+
+  /** An idle store aims for one and a half times the size of its live pages. */
+  async #awaitCleaning(): Promise<void> {
+    for (; ; await sleep(500)) {
+      const store = await this.#sample(await this.#machine.host(), false);
+      if (store && this.#hasCleaned && store.pageFileBytes <= 2 * store.pageLiveBytes) return;
+    }
   }
 
   /** After a clean stop, the backups that retention has left must hold everything. */

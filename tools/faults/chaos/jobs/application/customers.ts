@@ -52,7 +52,11 @@ export class Customers {
     ) => {
       const random = new Prng(this.#options.seed).split(name);
       let serial = 0;
-      const call = () => this.#control.inBackground(send(random, ++serial));
+      // New customers are turned away while no process is up.
+      const call = async () => {
+        if (this.#machine.serving.length > 0)
+          await this.#control.inBackground(send(random, ++serial));
+      };
       return new OpenLoop({ perSecond, inFlightMax: 200, lateMsMax: 5_000, call }).run(signal);
     };
     await Promise.all([

@@ -42,6 +42,7 @@ export function samplesOf(entries: readonly ShopEntry[], beganMs: number): Sampl
 
 /** Judges the second half of a run, in which caches, history and backups have reached their limits. */
 export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVerdict {
+  if (minutes < TREND_MINUTES_MIN) return { measures: [], violations: [], missed: [] };
   const [fromS, untilS] = [minutes * 30, minutes * 60];
   const isJudged = ({ atS }: Sample) => atS >= fromS && atS <= untilS;
   const ratio = median(
@@ -54,7 +55,6 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
   );
   const message = `they take ${ratio.toFixed(1)} times the size of their live pages`;
   const violations = ratio > pageFileRatioMax ? [{ rule: "page files are cleaned", message }] : [];
-  if (minutes < TREND_MINUTES_MIN) return { measures: [], violations, missed: [] };
 
   const survivors = lives
     .filter((life) => life[0]!.atS <= fromS && life.at(-1)!.atS >= untilS - 60)

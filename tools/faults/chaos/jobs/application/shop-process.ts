@@ -3,6 +3,7 @@ import type { SharedEngine } from "d-engine";
 import type * as Console from "d-engine/console";
 import type { Schedule } from "d-engine/coordination";
 import { machineMs } from "../../ownership/engine-process.js";
+import { descriptorsBesidePageFiles } from "../../page-files.js";
 import { diskBytes } from "../../soak/disk-bytes.js";
 import { readUsage } from "../../soak/read-usage.js";
 import { times } from "../draws.js";
@@ -72,13 +73,15 @@ export class ShopProcess {
     return lagMs === undefined ? 0 : askedMs - lagMs - 1;
   }
 
-  async sample(isThorough: boolean): Promise<void> {
-    const usage = readUsage(isThorough);
-    const store = this.#engine.host?.isSelf && { store: await this.#sampleStore() };
-    this.#journal.write({ kind: "sample", usage, ...store });
-    if (!isThorough) return;
+  /** Only the host returns a sample of the store. */
+  async sample(isThorough: boolean): Promise<StoreSample | undefined> {
+    const usage = { ...readUsage(isThorough), descriptors: descriptorsBesidePageFiles() };
+    const store = this.#engine.host?.isSelf ? await this.#sampleStore() : undefined;
+    this.#journal.write({ kind: "sample", usage, ...(store && { store }) });
     // An application calls this all its life, so it must not leak either.
-    await (this.#load("d-engine/console") as typeof Console).checkHealth(this.#engine);
+    if (isThorough)
+      await (this.#load("d-engine/console") as typeof Console).checkHealth(this.#engine);
+    return store;
   }
 
   async stopSchedule(): Promise<void> {
