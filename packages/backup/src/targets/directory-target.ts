@@ -5,6 +5,7 @@ import { EngineError } from "@d-engine/core";
 import { localSystem } from "@d-engine/storage";
 import { errnoOf, refuseGarbledPath, storageError } from "@d-engine/storage/internal";
 import { BACKUP_NAME_START } from "../format/backup-name.js";
+import { inBlocks } from "../format/in-blocks.js";
 import type { BackupTarget, TargetEntry } from "./backup-target.js";
 import { unfinishedFile, writeNewFile } from "./new-file.js";
 
@@ -20,6 +21,10 @@ export interface DataDisk {
  * nothing until it has listed the target.
  */
 const statsAtOnce = 128;
+/** Node.js makes one round trip for this much. */
+const writeBytes = 512 * 1024;
+/** Room for the headers and tags that the expected size of an object leaves out. */
+const slackBytes = 1024;
 
 /** Keeps backups as files in a directory, which the first backup creates. */
 export class DirectoryTarget implements BackupTarget {
@@ -59,7 +64,8 @@ export class DirectoryTarget implements BackupTarget {
     await this.#checkSpace(bytes);
     // An attempt that failed after its rename has left the same content under this name.
     await this.remove(name);
-    await writeNewFile(this.describe(name), pieces, async () => this.#signal.throwIfAborted());
+    const blocks = inLargeWrites(pieces, bytes);
+    await writeNewFile(this.describe(name), blocks, async () => this.#signal.throwIfAborted());
   }
 
   /** If a full backup turns out larger than `bytes`, the node cancels it in time. */
@@ -97,6 +103,12 @@ export class DirectoryTarget implements BackupTarget {
       if (file !== undefined && isOurs(file)) await this.remove(name);
     }
   }
+}
+
+/** Encryption yields two chunks for every 64 KiB, and each would take a round trip. */
+async function* inLargeWrites(pieces: AsyncIterable<Uint8Array>, bytes: number) {
+  const expectedBytes = bytes + slackBytes;
+  for await (const { block } of inBlocks(pieces, writeBytes, { expectedBytes })) yield block;
 }
 
 function unlessMissing(error: unknown): undefined {
