@@ -35,10 +35,11 @@ export function measureAll<Line extends { readonly atS: number }>(
   quantities: readonly Quantity<Line>[],
   owner: string,
   lines: readonly Line[],
+  select = (points: Point[]) => points,
 ): Measure[] {
   return quantities.flatMap(
     ({ of, what, unit, bound }) =>
-      measure({ what: `${what} of ${owner}`, unit, bound }, pointsOf(lines, of)) ?? [],
+      measure({ what: `${what} of ${owner}`, unit, bound }, select(pointsOf(lines, of))) ?? [],
   );
 }
 

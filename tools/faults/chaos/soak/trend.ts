@@ -73,3 +73,14 @@ export function pointsOf<Line extends { readonly atS: number }>(
     return value === undefined ? [] : [{ atH: line.atS / 3600, value }];
   });
 }
+
+/** Keeps the lowest point of each period. A leak raises those, but a passing peak does not. */
+export function lowPoints(points: readonly Point[], periodH: number): Point[] {
+  const lowest = new Map<number, Point>();
+  for (const point of points) {
+    const period = Math.floor(point.atH / periodH);
+    if (point.value < (lowest.get(period)?.value ?? Number.POSITIVE_INFINITY))
+      lowest.set(period, point);
+  }
+  return [...lowest.values()];
+}

@@ -31,11 +31,15 @@ export function shopSettings(
     backupTo: join(folder, "backups"),
     backupKey: BACKUP_KEY,
     backupLagMs: 2_000,
-    backupIntervalMs: 2 * longestWaitMs(minutes),
+    backupIntervalMs: backupIntervalMs(minutes),
     backupsKept: 3,
     // Otherwise a run that passes midnight keeps one more backup from then on.
     backupDaysKept: 0,
   };
+}
+
+export function backupIntervalMs(minutes: number): number {
+  return 2 * longestWaitMs(minutes);
 }
 
 /** The life of a login, and the longest sleep of an order. */
@@ -94,7 +98,9 @@ export function drawIncidents({ seed, minutes }: ApplicationOptions): PlannedInc
     random.shuffle<Incident>(["deploy", "kill host", "kill guest"]),
   ).flat();
   early.splice(random.between(repeats, 2 * repeats), 0, "lose machine");
-  const late = times<Incident>(4 * repeats, (at) => (at % 2 ? "kill guest" : "restart guest"));
+  const late = times<Incident>(2 * Math.ceil(minutes / 4), (at) =>
+    at % 2 ? "kill guest" : "restart guest",
+  );
   const spread = (names: Incident[], from: number, to: number) =>
     names.map((name, at) => ({
       name,

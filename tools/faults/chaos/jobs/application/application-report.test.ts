@@ -81,11 +81,16 @@ describe("the usage of an hour", () => {
     ).toBe("");
   });
 
+  it("may have higher and higher peaks", () => {
+    const peaks: Change = (hours) => ({ dataBytes: (Math.round(hours * 360) % 12) * hours * 1e8 });
+    expect(found(host(peaks), guest)).toBe("");
+  });
+
   it.each<[string, Change]>([
     ["live memory of the host grows", (hours) => ({ liveBytes: hours * 4e6 })],
     ["keys of the store grows", (hours) => ({ keys: hours * 3_600 })],
     ["data directory of the store grows", (hours) => ({ dataBytes: hours * 30e6 })],
-    ["backups of the store grows", (hours) => ({ backupBytes: hours * 30e6 })],
+    ["backups of the store grows", (hours) => ({ backupBytes: hours * 120e6 })],
     ["4.0 times the size", () => ({ pageFileBytes: 4 })],
     ["no cleaning", () => ({ cleanings: 1 })],
   ])("fails with: %s", (message, change) => {

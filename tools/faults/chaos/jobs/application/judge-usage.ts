@@ -7,9 +7,9 @@ import {
   type Quantity,
 } from "../../soak/measures.js";
 import type { Usage } from "../../soak/read-usage.js";
-import { median } from "../../soak/trend.js";
+import { lowPoints, median, type Point } from "../../soak/trend.js";
 import type { Violation } from "../history.js";
-import { TREND_MINUTES_MIN } from "./application-plan.js";
+import { backupIntervalMs, TREND_MINUTES_MIN } from "./application-plan.js";
 import type { ShopEntry, StoreSample } from "./shop-events.js";
 
 /** Only the host's samples have the figures of the store. */
@@ -23,9 +23,11 @@ export interface UsageVerdict {
 }
 
 export const STORE_QUANTITIES: readonly Quantity<Sample>[] = [
+  // A key left by each scheduled run would add 1,800.
   { what: "keys", unit: "", bound: 1_500, of: ({ keys }) => keys },
   { what: "data directory", unit: "MiB", bound: 24, of: (one) => inMebibytes(one.dataBytes) },
-  { what: "backups", unit: "MiB", bound: 24, of: (one) => inMebibytes(one.backupBytes) },
+  // Each full backup holds the history, whose size swings by a quarter.
+  { what: "backups", unit: "MiB", bound: 96, of: (one) => inMebibytes(one.backupBytes) },
 ];
 /** The manual tells users to plan for this multiple of their data. */
 const pageFileRatioMax = 3;
@@ -70,10 +72,12 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
     };
   if (host.at(-1)!.cleanings === host[0]!.cleanings)
     violations.push({ rule: "page files are cleaned", message: "the second half had no cleaning" });
+  // A full backup takes memory and keeps old page files, for longer if the machine is busy.
+  const lows = (points: Point[]) => lowPoints(points, backupIntervalMs(minutes) / 3_600_000);
   const measures = [
-    ...measureAll<Sample>(PROCESS_QUANTITIES, "the host", host),
-    ...measureAll<Sample>(PROCESS_QUANTITIES, "the guest", guest),
-    ...measureAll(STORE_QUANTITIES, "the store", host),
+    ...measureAll<Sample>(PROCESS_QUANTITIES, "the host", host, lows),
+    ...measureAll<Sample>(PROCESS_QUANTITIES, "the guest", guest, lows),
+    ...measureAll(STORE_QUANTITIES, "the store", host, lows),
   ];
   for (const message of excessesOf(measures))
     violations.push({ rule: "usage stays flat", message });
