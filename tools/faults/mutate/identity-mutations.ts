@@ -219,7 +219,7 @@ const addresses: readonly Mutation[] = [
     file: `${node}/members/member-search.ts`,
     find: "await Promise.all(wanted.map(find));",
     replace: "wanted.map(() => find);",
-    tests: [moves],
+    tests: [`${node}/members/member-search.test.ts`],
   },
   {
     name: "unreached-address-recorded",

@@ -4,11 +4,11 @@ import type { Mutation } from "./mutation.js";
 export const jobLimitMutations: readonly Mutation[] = [
   {
     name: "cut-off-step-not-read-again",
-    breaks: "a handler gets its job's data",
+    breaks: "a transaction returns whole ranges",
     file: "packages/client/src/api/kv/txn.ts",
     find: "hasCutOffRange(command, detail)\n",
     replace: "hasCutOffRange(command, detail) && revision < 0\n",
-    tests: ["packages/jobs/test/full-store.test.ts"],
+    tests: ["packages/client/src/api/kv/cut-off-ranges.test.ts"],
   },
   {
     name: "cut-off-step-sees-later-write",

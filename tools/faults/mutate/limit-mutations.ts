@@ -70,7 +70,7 @@ export const limitMutations: readonly Mutation[] = [
     file: `${http2}/http2-port.ts`,
     find: "else connection.destroy();",
     replace: "",
-    tests: ["packages/d-engine/test/port-limits.test.ts"],
+    tests: ["packages/server/test/wire/limits.test.ts"],
   },
   {
     name: "port-lets-half-a-handshake-in",

@@ -102,7 +102,7 @@ export const portMutations: readonly Mutation[] = [
     name: "unfinished-requests-without-bound",
     breaks: "the memory of unfinished requests is limited",
     file: `${wire}/http2/grpc-exchange.ts`,
-    find: "this.#requests.set(this, bytes);",
+    find: "else this.#requests.set(this, bytes);",
     replace: "",
     tests: [transportLimits],
   },

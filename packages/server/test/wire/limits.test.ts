@@ -7,7 +7,7 @@ import type { GrpcLimits } from "../../src/wire/limits.js";
 import { type NodePorts, type NodePortsOptions, nodePorts } from "../../src/wire/node-ports.js";
 import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
 import { RawClient } from "../raw-client.js";
-import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../raw-socket.js";
+import { callHeaders, FRAME, frame, grpcFrame, PREFACE, RawSocket } from "../raw-socket.js";
 import { startTestServer, type TestServer } from "../test-server.js";
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
@@ -106,6 +106,20 @@ describe("a server's connection handling", () => {
     dead.sendPreface();
     await dead.closed;
     await expect.poll(() => ports.clients.metrics().open).toBe(0);
+  });
+
+  it("does not wait for an unfinished handshake when the server closes", async () => {
+    const hourMs = 3_600_000;
+    test = await startTestServer({
+      limits: { handshakeTimeoutMs: hourMs },
+      drainTimeoutMs: hourMs,
+    });
+    const half = await rawSocket();
+    half.send(PREFACE, frame(FRAME.SETTINGS, 0, 0));
+    await half.next(frame(FRAME.SETTINGS, 1, 0));
+    const closing = test.server.close();
+    await expect.poll(() => half.socket.destroyed).toBe(true);
+    await closing;
   });
 
   it("closes all connections, including silent ones, when the server closes", async () => {
