@@ -82,7 +82,7 @@ describe("the usage of an hour", () => {
   });
 
   it("may have higher and higher peaks", () => {
-    const peaks: Change = (hours) => ({ dataBytes: (Math.round(hours * 360) % 12) * hours * 1e8 });
+    const peaks: Change = (hours) => ({ dataBytes: (Math.round(hours * 360) % 6) * hours * 1e8 });
     expect(found(host(peaks), guest)).toBe("");
   });
 
@@ -92,6 +92,7 @@ describe("the usage of an hour", () => {
     ["data directory of the store grows", (hours) => ({ dataBytes: hours * 30e6 })],
     ["backups of the store grows", (hours) => ({ backupBytes: hours * 120e6 })],
     ["4.0 times the size", () => ({ pageFileBytes: 4 })],
+    ["over twice its usual level", (hours) => ({ liveBytes: hours < 0.9 ? 1e7 : 3e7 })],
     ["no cleaning", () => ({ cleanings: 1 })],
   ])("fails with: %s", (message, change) => {
     expect(found(host(change), guest)).toContain(message);

@@ -7,7 +7,7 @@ import {
   type Quantity,
 } from "../../soak/measures.js";
 import type { Usage } from "../../soak/read-usage.js";
-import { lowPoints, median, type Point } from "../../soak/trend.js";
+import { lowPoints, median, type Point, pointsOf } from "../../soak/trend.js";
 import type { Violation } from "../history.js";
 import { backupIntervalMs, TREND_MINUTES_MIN } from "./application-plan.js";
 import type { ShopEntry, StoreSample } from "./shop-events.js";
@@ -46,7 +46,7 @@ export function samplesOf(entries: readonly ShopEntry[], beganMs: number): Sampl
 export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVerdict {
   if (minutes < TREND_MINUTES_MIN) return { measures: [], violations: [], missed: [] };
   const [fromS, untilS] = [minutes * 30, minutes * 60];
-  const isJudged = ({ atS }: Sample) => atS >= fromS && atS <= untilS;
+  const isJudged = ({ atS }: Sample) => atS >= fromS && atS < untilS;
   const ratio = median(
     lives
       .flat()
@@ -74,12 +74,24 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
     violations.push({ rule: "page files are cleaned", message: "the second half had no cleaning" });
   // A full backup takes memory and keeps old page files, for longer if the machine is busy.
   const lows = (points: Point[]) => lowPoints(points, backupIntervalMs(minutes) / 3_600_000);
-  const measures = [
-    ...measureAll<Sample>(PROCESS_QUANTITIES, "the host", host, lows),
-    ...measureAll<Sample>(PROCESS_QUANTITIES, "the guest", guest, lows),
-    ...measureAll(STORE_QUANTITIES, "the store", host, lows),
+  const subjects: [readonly Quantity<Sample>[], string, Sample[]][] = [
+    [PROCESS_QUANTITIES, "the host", host],
+    [PROCESS_QUANTITIES, "the guest", guest],
+    [STORE_QUANTITIES, "the store", host],
   ];
-  for (const message of excessesOf(measures))
+  const measures = subjects.flatMap((subject) => measureAll(...subject, lows));
+  const jumps = subjects.flatMap(([quantities, owner, samples]) =>
+    quantities
+      .filter(({ of }) => hasJumped(lows(pointsOf(samples, of))))
+      .map(({ what }) => `${what} of ${owner} ends at over twice its usual level`),
+  );
+  for (const message of [...excessesOf(measures), ...jumps])
     violations.push({ rule: "usage stays flat", message });
   return { measures, violations, missed: [] };
+}
+
+/** A trend takes growth in the last few points for outliers. */
+function hasJumped(points: readonly Point[]): boolean {
+  const values = points.map(({ value }) => value);
+  return (values.at(-1) ?? 0) > 2 * median(values);
 }
