@@ -17,7 +17,9 @@ const colors: Record<Incident, string> = {
 /** Draws the quantities that are judged as SVG, with one line for each process. */
 export function applicationGraph(entries: readonly ShopEntry[]): string {
   const { minutes = 1, atMs: beganMs = 0 } = entries.find((entry) => entry.kind === "began") ?? {};
-  const lives = samplesOf(entries, beganMs);
+  const lives = samplesOf(entries, beganMs).map((life) =>
+    life.filter(({ atS }) => atS <= minutes * 60),
+  );
   const role = (name: "host" | "guest", color: string, { of }: Quantity<Sample>) => ({
     name,
     color,
