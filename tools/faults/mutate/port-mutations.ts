@@ -110,8 +110,8 @@ export const portMutations: readonly Mutation[] = [
     name: "guests-share-the-clients-limit",
     breaks: "clients on the network cannot lock out local processes",
     file: "packages/server/src/local/local-port.ts",
-    find: "ports: { ...ports, clients: ports.guests },",
-    replace: "",
+    find: "ports.guests.admit(socket)",
+    replace: "ports.clients.admit(socket)",
     tests: [transportLimits],
   },
   {
