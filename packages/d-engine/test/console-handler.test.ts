@@ -124,7 +124,8 @@ describe("consoleHandler", () => {
     expect(await statusOf("/api/keys", "http://other.test")).toBe(403);
     expect(await statusOf("/api/keys", origin)).toBe(200);
     expect(await statusOf("/api/overview", origin)).toBe(200);
-    await once(server.close(), "close");
+    server.close();
+    await once(server, "close");
     expect(warn).not.toHaveBeenCalled();
   });
 

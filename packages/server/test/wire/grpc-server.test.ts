@@ -84,7 +84,9 @@ describe("a streaming call", () => {
     { name: "gives each message its own buffer by default", isLent: false, memories: 2 },
   ])("$name", async ({ isLent, memories }) => {
     const seen = new Set<ArrayBufferLike>();
-    await send(["a".repeat(10_000), "b".repeat(10_000)], (call) => {
+    // Smaller buffers are slices of one pool.
+    const length = Buffer.poolSize / 2;
+    await send(["a".repeat(length), "b".repeat(length)], (call) => {
       if (isLent) call.lend?.();
       return (message) => void seen.add(message.buffer);
     });
