@@ -83,7 +83,11 @@ function drawPanel(panel: Panel, y: number, x: (atH: number) => number, chart: C
   });
   const lines = panel.series.flatMap((series) =>
     series.lines.map((line) => {
-      const places = line.map(({ atH, value }) => `${fixed(x(atH))} ${fixed(height(value))}`);
+      // The charts ship with the manual, so they have whole pixels and no points on a flat stretch.
+      const ys = line.map(({ value }) => Math.round(height(value)));
+      const places = line
+        .map(({ atH }, at) => `${Math.round(x(atH))} ${ys[at]}`)
+        .filter((_, at) => ys[at] !== ys[at - 1] || ys[at] !== ys[at + 1]);
       const pen = `fill="none" stroke="${series.color}" stroke-width="1.4"`;
       return `<path d="M${places.join("L")}" ${pen}/>`;
     }),
