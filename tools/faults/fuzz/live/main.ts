@@ -15,6 +15,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: String(randomInt(2 ** 32)) },
     from: { type: "string", default: "0" },
     inputs: { type: "string", default: "Infinity" },
+    help: { type: "boolean", default: false },
   },
 });
 const run = {
@@ -23,7 +24,7 @@ const run = {
   from: Number(values.from),
   inputs: Number(values.inputs),
 };
-if (Object.values(run).every((value) => value >= 0)) {
+if (!values.help && Object.values(run).every((value) => value >= 0)) {
   process.stdout.write(`seed ${run.seed}\n`);
   const { counts, served, residentMiBPeak } = await fuzzNode(run);
   const rows = [...counts].sort().map(([kind, count]) => `${kind.padEnd(30)} ${count}\n`);
@@ -32,5 +33,5 @@ if (Object.values(run).every((value) => value >= 0)) {
   process.stdout.write(`${rows.join("")}${summary}, no findings\n`);
 } else {
   process.stderr.write(`${USAGE}\n`);
-  process.exitCode = 2;
+  process.exitCode = values.help ? 0 : 2;
 }
