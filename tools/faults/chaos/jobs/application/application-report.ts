@@ -28,7 +28,7 @@ export function applicationReport(entries: readonly ShopEntry[]): RoundReport {
     lives.reduce((sum, life) => sum + (life.at(-1)![counter] ?? 0), 0);
   const [runs, incidents] = [all("ran"), all("incident")];
   const count = (name: string) => incidents.filter((one) => one.name === name).length;
-  /** Counts the orders that were booked before an incident began, and went on afterward. */
+  /** Counts the orders that were booked before an incident began, and continued afterward. */
   const inFlightAt = (name: string): number => {
     const fromMs = incidents.find((one) => one.name === name)?.fromMs ?? 0;
     const booked = new Set(

@@ -18,7 +18,7 @@ export type Sample = Usage & Partial<StoreSample> & { readonly atS: number };
 export interface UsageVerdict {
   readonly measures: readonly Measure[];
   readonly violations: readonly Violation[];
-  /** What the run was meant to reach, but has not. */
+  /** The conditions of a meaningful run that this one did not meet. */
   readonly missed: readonly string[];
 }
 

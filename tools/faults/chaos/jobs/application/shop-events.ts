@@ -15,7 +15,7 @@ export function emptyAccount(): Account {
   return { cents: 0, booked: 0, parcels: 0, completed: 0, failed: 0 };
 }
 
-/** What the host reports. Its counters start when it becomes the host. */
+/** The host's figures. Counters start when the process becomes the host. */
 export interface StoreSample {
   readonly keys: number;
   readonly dataBytes: number;
