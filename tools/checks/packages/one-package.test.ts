@@ -337,7 +337,7 @@ describe("a project that installed the archive", () => {
     "type-checks with TypeScript $typescript and moduleResolution $resolution",
     { timeout: timeoutMs },
     async ({ typescript, modules, resolution }, { skip }) => {
-      if (typescript === "5.4") skipUntilRelease(skip);
+      if (typescript === "5.4" && resolution === "nodenext") skipUntilRelease(skip);
       const name = `typed-${typescript}-${resolution}`;
       const compilerOptions = {
         ...{ target: "es2022", lib: ["es2022", "esnext.disposable"], strict: true, noEmit: true },

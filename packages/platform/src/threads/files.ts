@@ -1,4 +1,4 @@
-import fs from "node:fs";
+import fs, { type Stats } from "node:fs";
 import { dirname } from "node:path";
 import { isMainThread } from "node:worker_threads";
 import { errnoOf } from "@d-engine/core";
@@ -8,15 +8,15 @@ import { diskCall, quickCall } from "./file-calls.js";
 /** A small file, or a directory, that is open for reading. */
 export interface SmallFile {
   readonly fd: number;
-  stat(): Promise<fs.Stats>;
+  stat(): Promise<Stats>;
   readFile(encoding: BufferEncoding): Promise<string>;
   close(): Promise<void>;
 }
 
 /** The part of `node:fs/promises` that the engine uses, without the thread pool of Node.js. */
 export const files = {
-  stat: (path: string) => quickCall((): fs.Stats => hidingSocket(path, fs.statSync(path))),
-  lstat: (path: string) => quickCall((): fs.Stats => hidingSocket(path, fs.lstatSync(path))),
+  stat: (path: string) => quickCall((): Stats => hidingSocket(path, fs.statSync(path))),
+  lstat: (path: string) => quickCall((): Stats => hidingSocket(path, fs.lstatSync(path))),
   readdir: (path: string) => quickCall(() => fs.readdirSync(path)),
   realpath: (path: string) => quickCall(() => fs.realpathSync.native(path)),
   /** Only for small files. */
@@ -89,7 +89,7 @@ function lengthOf(bytes: Uint8Array): number {
  * While the last `stat` of a thread has found a socket, `realpathSync` of Node.js 20 does not resolve
  * symbolic links. An `import()` under pnpm would then load a package twice, or miss its dependencies.
  */
-function hidingSocket(path: string, stats: fs.Stats): fs.Stats {
+function hidingSocket(path: string, stats: Stats): Stats {
   if (stats.isSocket()) fs.statSync(dirname(path), { throwIfNoEntry: false });
   return stats;
 }
