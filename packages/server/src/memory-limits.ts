@@ -80,8 +80,9 @@ function youngGenerationBytes(semiSpaceBytes: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
 }
 
-/** The default depends only on machine memory, and is four times larger after Node.js 22. */
+/** The default depends only on machine memory and on the version of V8. */
 function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
+  if (nodeMajor >= 26) return Math.min(32 * MIB, Math.max(2 * MIB, machineBytes / 128));
   if (machineBytes <= 512 * MIB) return MIB;
   return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);
 }
