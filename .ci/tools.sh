@@ -44,6 +44,9 @@ has_prometheus() {
 has_spin() {
   command -v spin > /dev/null && command -v gcc > /dev/null
 }
+has_go_grpc() {
+  [ -d /usr/share/gocode/src/google.golang.org/grpc ] && [ -d /usr/share/gocode/src/google.golang.org/protobuf ]
+}
 # Usage: tools_for PURPOSE CHECK PACKAGE…  Installs the packages if CHECK fails.
 tools_for() {
   local what=$1 is_there=$2
@@ -112,6 +115,9 @@ debian_tools() {
   tools_for "the model of data directories" has_spin spin gcc libc6-dev
   tools_for "the README in zsh" has_zsh zsh
   tools_for "Windows under Wine" has_wine wine wine64 binutils
+  if "$is_release"; then
+    tools_for "interop with Go" has_go_grpc golang-google-grpc-dev golang-google-protobuf-dev
+  fi
 }
 install_tools() {
   await debian && etcd_reference && dbos && from_conda "backups to a real S3 server" minio minio-server &&
