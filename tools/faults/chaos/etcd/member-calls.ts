@@ -51,7 +51,10 @@ export class MemberCalls {
         { path: `/${parent.typeName}/${name}` },
         {
           received: (message) => received(fromBinary(output, Uint8Array.from(message))),
-          ended: () => resolve(),
+          ended: () => {
+            signal.removeEventListener("abort", stop);
+            resolve();
+          },
         },
       );
       const stop = (): void => {
