@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import type { LogId } from "@d-engine/core";
 import type { PageStore } from "@d-engine/core/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { FileStorage } from "../file-storage.js";
 import { nodeSha256 } from "../node/node-sha256.js";
 import { correctBit } from "../repair/correct-bit.js";
@@ -79,6 +79,21 @@ describe("a page file", () => {
     await store.sweep(() => false);
     expect([store.read(1, 0, new Uint8Array(40)), store.unusedBytes]).toEqual([false, 0]);
     expect(namesOn(disk)).toEqual(["0000000003.pages", "0000000004-1-6.root"]);
+  });
+
+  it("is opened at the start even if a virus scanner has it open at first", async () => {
+    const disk = newDisk();
+    await checkpoint(await open(disk), 5);
+    const store = await open(disk);
+    const busy = () => {
+      throw Object.assign(new Error("EBUSY"), { code: "EBUSY" });
+    };
+    const blocking = vi.spyOn(disk.fileSystem, "openBlocking").mockImplementationOnce(busy);
+    const waiting = vi.spyOn(disk.fileSystem, "open");
+    await store.openRoot();
+    expect(waiting).toHaveBeenCalledWith(store.pathOf(1), expect.anything());
+    blocking.mockImplementation(busy);
+    expect(store.read(1, 0, new Uint8Array(40))).toBe(true);
   });
 
   it("is damaged if it has lost bytes", async () => {

@@ -1,4 +1,4 @@
-import { EngineError, invariant, type LogId, type SnapshotFile } from "@d-engine/core";
+import { EngineError, errnoOf, invariant, type LogId, type SnapshotFile } from "@d-engine/core";
 import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
 import type { Crc32 } from "../crc32.js";
 import { findWrongKinds } from "../directory/file-kinds.js";
@@ -138,7 +138,7 @@ export class FilePageStore implements PageStore {
     return new PageWriter(this.#context, file, {
       prepare: () => this.#makeDirectory(),
       committed: (bytes) => {
-        if (!this.#isClosed) this.#reader.openAhead([file]);
+        if (!this.#isClosed) this.#reader.openAhead(file);
         this.#files.set(file, bytes);
         this.#fresh = file;
       },
@@ -253,8 +253,27 @@ export class FilePageStore implements PageStore {
 
   #openFiles(): Promise<void> {
     return naming("opening the files in", this.#context.directory, async () => {
-      if (!this.#isClosed) this.#reader.openAhead(this.#files.keys());
+      for (const file of this.#files.keys()) await this.#openFile(file);
     });
+  }
+
+  async #openFile(file: number): Promise<void> {
+    const open = (): void => {
+      if (!this.#isClosed && this.#files.has(file)) this.#reader.openAhead(file);
+    };
+    try {
+      open();
+    } catch (error) {
+      if (errnoOf(error) !== "EBUSY") throw error;
+      // Only an asynchronous open can wait for a virus scanner. Its handle then keeps scanners out.
+      const options = { access: "read", durable: false } as const;
+      const handle = await this.#context.fileSystem.open(this.#reader.pathOf(file), options);
+      try {
+        open();
+      } finally {
+        await handle.close();
+      }
+    }
   }
 
   #unused(isNeeded: (file: number) => boolean): readonly number[] {

@@ -38,16 +38,13 @@ export class PageReader {
   }
 
   /**
-   * Opens files before they are read, as far as the limit allows. A read cannot wait, so it would stop
+   * Opens a file before it is read, if the limit allows that. A read cannot wait, so it would stop
    * the node if the process were out of descriptors by then (rule: pages-stay-open).
    */
-  openAhead(numbers: Iterable<number>): void {
-    for (const number of numbers) {
-      if (this.#open.size >= OPEN_FILES_MAX) return;
-      if (this.#open.has(number)) continue;
-      const file = this.#context.fileSystem.openBlocking?.(this.pathOf(number));
-      if (file !== undefined) this.#open.set(number, file);
-    }
+  openAhead(number: number): void {
+    if (this.#open.size >= OPEN_FILES_MAX || this.#open.has(number)) return;
+    const file = this.#context.fileSystem.openBlocking?.(this.pathOf(number));
+    if (file !== undefined) this.#open.set(number, file);
   }
 
   /** Closes a file. Windows cannot delete one that is open. */
