@@ -2,13 +2,12 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { isWine } from "../../../../tools/checks/platforms/skips.js";
 import { replacedFolderOf } from "./build-folder.js";
 
 const project = realpathSync(mkdtempSync(join(tmpdir(), "project-")));
 writeFileSync(join(project, "package.json"), "{}");
 for (const name of ["dist", "kept"]) mkdirSync(join(project, name));
-symlinkSync(join(project, "kept"), join(project, "dist", "linked"), "junction");
-symlinkSync(join(project, "dist"), join(project, "current"), "junction");
 afterAll(() => rmSync(project, { recursive: true }));
 
 it.each([
@@ -16,12 +15,18 @@ it.each([
   ["apps/shop/.output/server/data", "apps/shop/.output"],
   ["build/data", "build"],
   ["node_modules/.cache/data", "node_modules"],
-  ["current/data", "dist"],
-  ["dist/linked/data", undefined],
   ["data/build", undefined],
   ["distant", undefined],
 ])("%s is inside %s", (path, folder) => {
   expect(replacedFolderOf(join(project, path))).toBe(folder && join(project, folder));
+});
+
+it("follows links into a build folder and out of it", ({ skip }) => {
+  skip(isWine, "Wine cannot create junctions");
+  symlinkSync(join(project, "kept"), join(project, "dist", "linked"), "junction");
+  symlinkSync(join(project, "dist"), join(project, "current"), "junction");
+  expect(replacedFolderOf(join(project, "current/data"))).toBe(join(project, "dist"));
+  expect(replacedFolderOf(join(project, "dist/linked/data"))).toBeUndefined();
 });
 
 it("finds standalone output that has been copied", () => {
