@@ -105,6 +105,16 @@ describe("the largest allowed transaction", () => {
     expect(applyInParts(machine, command).outcome.succeeded).toBe(false);
   });
 
+  it("evaluates many compares of single keys incrementally", () => {
+    const machine = new KvStateMachine();
+    applyNext(machine, put("k", "v"));
+    const compares = times(2_560, () => ({ ...compare, rangeEnd: undefined }));
+    const holding = applyInParts(machine, txn({ compares }));
+    expect(holding).toMatchObject({ parts: 10, outcome: { succeeded: true } });
+    compares.at(-1)!.number = 2;
+    expect(applyInParts(machine, txn({ compares })).outcome.succeeded).toBe(false);
+  });
+
   it("evaluates each count-only range at a past revision in a separate step", () => {
     const machine = new KvStateMachine();
     for (const key of ["k1", "k2"]) applyNext(machine, put(key, "v"));

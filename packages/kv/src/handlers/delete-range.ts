@@ -52,6 +52,9 @@ export function deleteRefusal(
   spans: readonly KeySpan[],
 ): WriteRefusal | undefined {
   if (records.size <= DELETE_KEYS_MAX && spans.length <= 1) return undefined;
+  // Searching for thousands of single keys would block the event loop.
+  if (spans.length <= DELETE_KEYS_MAX && spans.every(({ rangeEnd }) => rangeEnd === undefined))
+    return undefined;
   let keys = 0;
   for (const span of spans) {
     keys += keysIn(records, span);

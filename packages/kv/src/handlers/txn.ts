@@ -41,13 +41,14 @@ export function isLargeTxn(txn: TxnCommand, store: KvStore): boolean {
 }
 
 interface Extent {
-  /** An estimate of the keys that the transaction changes. Counting stops at `PART_KEYS`. */
+  /** An estimate of the keys that the transaction touches. Counting stops at `PART_KEYS`. */
   keys: number;
   /** Whether a compare may have to visit every key of a range. A count does not. */
   comparesRanges: boolean;
 }
 
 function measure(store: KvStore, txn: TxnCommand, extent: Extent): void {
+  extent.keys += txn.compares.length;
   for (const { rangeEnd, target } of txn.compares) {
     if (rangeEnd !== undefined && target !== "count") extent.comparesRanges = true;
   }

@@ -5,7 +5,7 @@ import { compareBytes } from "../compare-bytes.js";
 import type { History } from "../history/history.js";
 import { visibleLease } from "../leases/lease.js";
 import type { LeaseTable } from "../leases/lease-table.js";
-import type { InParts } from "../parts.js";
+import { type InParts, PART_KEYS } from "../parts.js";
 import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
 import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
 import type { RecordReader } from "../records/record-reader.js";
@@ -19,6 +19,13 @@ const recentEventsMax = 8 * partKeys;
 /** Keys that the compares of a transaction have examined since the last yield. */
 export interface CompareWork {
   keys: number;
+}
+
+/** Counts the search that each compare needs. Returns true if the caller must yield before it. */
+export function startsNewStep(work: CompareWork): boolean {
+  const isSpent = work.keys >= partKeys;
+  work.keys = (isSpent ? 0 : work.keys) + partKeys / PART_KEYS;
+  return isSpent;
 }
 
 /**
@@ -40,10 +47,6 @@ export function* compareHolds(
   const keys = records.count(range);
   if (keys === 0) return recordHolds(source, undefined, compare);
   if (alwaysHolds(compare, source.revision)) return true;
-  if (work.keys >= partKeys) {
-    work.keys = 0;
-    yield;
-  }
   const isOlder = isOlderThan(source, range, Math.min(keys, recentEventsMax), compare, work);
   return isOlder ?? (yield* allHold(source, range, compare, work));
 }

@@ -11,7 +11,13 @@ import { revisionRefusal } from "../history/revision-refusals.js";
 import type { KvStore } from "../kv-store.js";
 import { type InParts, runToCompletion } from "../parts.js";
 import type { WriteRefusal } from "../write-outcome.js";
-import { type CompareSource, type CompareWork, compareHolds, holdsAtOnce } from "./compares.js";
+import {
+  type CompareSource,
+  type CompareWork,
+  compareHolds,
+  holdsAtOnce,
+  startsNewStep,
+} from "./compares.js";
 
 /** The operations that a transaction will run, once its compares are evaluated. */
 export interface TxnPlan {
@@ -31,7 +37,7 @@ export function planTxn(store: CompareSource, txn: TxnCommand): TxnPlan {
   return runToCompletion(planInParts(store, txn));
 }
 
-/** An incremental `planTxn`, for large range compares. `store` must not change between steps. */
+/** An incremental `planTxn`, for many or large compares. `store` must not change between steps. */
 export function* planInParts(
   store: CompareSource,
   txn: TxnCommand,
@@ -39,6 +45,7 @@ export function* planInParts(
 ): InParts<TxnPlan> {
   let succeeded = true;
   for (const compare of txn.compares) {
+    if (startsNewStep(work)) yield;
     succeeded = holdsAtOnce(store, compare) ?? (yield* compareHolds(store, compare, work));
     if (!succeeded) break;
   }
