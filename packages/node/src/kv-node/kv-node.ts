@@ -53,7 +53,7 @@ import type {
   WatchRequestOptions,
   WriteRequestOptions,
 } from "./local-node.js";
-import { type Scanned, scanAll } from "./long-answers.js";
+import { getAll, PART, type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { MaintenanceCommand } from "./timed-store.js";
@@ -344,7 +344,9 @@ export class KvNode implements LocalNode {
           for (const key of keys)
             throwDenial(readDenialOf(access, spanRange({ key, rangeEnd: undefined })));
         }
-        return this.valuesOf(keys, options);
+        return keys.length > PART && !this.#hidesExpired(options)
+          ? getAll(store, keys, valueBytesOf(options))
+          : this.valuesOf(keys, options);
       },
       options,
       () => this.rangesToAwait(keys, options),
@@ -571,15 +573,19 @@ export class KvNode implements LocalNode {
     options: ReadRequestOptions | undefined,
   ): (Uint8Array | undefined)[] {
     const { store } = this;
-    const hides = store.mayHaveWallDeadlines && this.isEventual(options);
+    const hides = this.#hidesExpired(options);
     const bytesMax = options?.answerBytesMax;
     if (!hides && (bytesMax === undefined || keys.length === 1)) return store.getMulti(keys);
-    const size = new AnswerBytes(bytesMax ?? Infinity, "request fewer keys at a time");
+    const size = valueBytesOf(options);
     return keys.map((key) => {
       const value = hides ? this.unexpiredValue(keyToString(key)) : store.get(key);
       if (value !== undefined) size.add(key, value);
       return value;
     });
+  }
+
+  #hidesExpired(options: ReadRequestOptions | undefined): boolean {
+    return this.store.mayHaveWallDeadlines && this.isEventual(options);
   }
 
   /** Returns the ranges that a read of `keys` must find free of expired and released keys. */
@@ -639,6 +645,10 @@ export class KvNode implements LocalNode {
 
 /** Default size limit of a query result, chosen so that the result fits in any of our messages. */
 const queryBytesDefault = 2 * 1024 * 1024;
+
+function valueBytesOf(options: ReadRequestOptions | undefined): AnswerBytes {
+  return new AnswerBytes(options?.answerBytesMax ?? Infinity, "request fewer keys at a time");
+}
 
 function decodedQuery(bytes: Uint8Array): KvQuery {
   try {

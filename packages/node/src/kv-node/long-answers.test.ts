@@ -1,5 +1,6 @@
 import { workDone, workSince } from "@d-engine/core";
-import { describe, expect, it } from "vitest";
+import { KvView } from "@d-engine/kv";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant } from "../driver/testing/kv-commands.js";
 import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
@@ -41,6 +42,34 @@ describe("KvNode.scan", () => {
     expect(outcomeOf(scan())).toBe("INVALID_REQUEST rejected");
     const steps = workSince(before).find(([kind]) => kind === "reading keys")?.[1] ?? 0;
     expect(steps).toBeLessThanOrEqual(1_001);
+  });
+});
+
+describe("KvNode.read", () => {
+  const keys = Array.from({ length: 10_000 }, (_, at) => utf8(`k/${10_000 + (at % 4)}`));
+
+  it("reads many keys at one revision while a write completes", async () => {
+    const { clock, node } = await startWith(3);
+    const { get } = KvView.prototype;
+    const slow = vi.spyOn(KvView.prototype, "get").mockImplementation(function (key) {
+      clock.stall(0.02);
+      return get.call(this, key);
+    });
+    onTestFinished(() => slow.mockRestore());
+    const read = node.read(keys, { consistency: "eventual" });
+    const reading = follow(read);
+    const overwritten = follow(node.write(put("k/10000", "new")));
+    await clock.advanceUntil(() => overwritten().kind !== "pending");
+    expect([outcomeOf(overwritten()), outcomeOf(reading())]).toEqual(["resolved", "pending"]);
+    const values = (await resolved(clock, read)).map((value) => value && text(value));
+    expect(values).toEqual(keys.map((_, at) => (at % 4 < 3 ? "old" : undefined)));
+  });
+
+  it("refuses many keys whose values exceed the size limit", async () => {
+    const { clock, node } = await startWith(3);
+    const read = follow(node.read(keys, { answerBytesMax: 100_000 }));
+    await clock.advanceUntil(() => read().kind !== "pending");
+    expect(outcomeOf(read())).toBe("INVALID_REQUEST rejected");
   });
 });
 

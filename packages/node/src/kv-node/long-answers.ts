@@ -5,7 +5,7 @@ import { LongRead } from "../driver/reads/pending-read.js";
 import { AnswerBytes } from "./answer-bytes.js";
 
 /** Number of keys read per slice, which takes about a millisecond. */
-const PART = 1_000;
+export const PART = 1_000;
 
 /** The entries under a prefix, all at the same revision. */
 export interface Scanned<Entry> {
@@ -60,6 +60,26 @@ export function scanAll<Entry>(
         after = add(view.state.records, after);
       }
       return { entries, revision };
+    })(),
+  );
+}
+
+/** Reads many keys incrementally, from a view of the current state. */
+export function getAll(
+  store: KvStateMachine,
+  keys: readonly Uint8Array[],
+  size: AnswerBytes,
+): LongRead<(Uint8Array | undefined)[]> {
+  const view = store.view();
+  return new LongRead(
+    (function* () {
+      const values: (Uint8Array | undefined)[] = [];
+      for (const key of keys) {
+        const value = view.get(key);
+        if (value !== undefined) size.add(key, value);
+        if (values.push(value) % PART === 0) yield;
+      }
+      return values;
     })(),
   );
 }
