@@ -16,6 +16,8 @@ export class InvalidJson extends StatusError {
 const [quote, backslash, newline] = [0x22, 0x5c, 0x0a];
 const literals = ["true", "false", "null"] as const;
 const numberSyntax = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
+/** A backslash, or a byte that is not printable ASCII. */
+const needsDecoding = /[^\x20-\x5b\x5d-\x7e]/;
 const loneSurrogate = /\p{Surrogate}/u;
 /** How much of a token an error message quotes. */
 const quotedBytesMax = 64;
@@ -114,16 +116,18 @@ export class JsonTokens {
   #string(): string {
     const bytes = this.#bytes;
     const from = this.position;
-    let isPlain = true;
-    let at = from + 1;
-    for (; at < bytes.length && bytes[at] !== quote; at++) {
-      const byte = bytes[at]!;
-      if (byte === backslash) at++;
-      if (byte === backslash || byte < 0x20 || byte > 0x7f) isPlain = false;
+    let at = bytes.indexOf(quote, from + 1);
+    if (at === -1) throw truncated();
+    const text = bytes.toString("latin1", from + 1, at);
+    const special = text.search(needsDecoding);
+    if (special !== -1) {
+      // The quote that was found may be an escaped one.
+      for (at = from + 1 + special; at < bytes.length && bytes[at] !== quote; at++)
+        if (bytes[at] === backslash) at++;
+      if (at >= bytes.length) throw truncated();
     }
-    if (at >= bytes.length) throw truncated();
     this.position = at + 1;
-    return isPlain ? bytes.toString("latin1", from + 1, at) : this.#unescaped(from);
+    return special === -1 ? text : this.#unescaped(from);
   }
 
   #unescaped(from: number): string {
