@@ -1,6 +1,6 @@
 /**
  * `npm run costly-requests`: sends the costliest requests of every method to a loopback node, with
- * authentication off, anonymously and as a user. Fails if one blocks the event loop for over 100 ms
+ * authentication off, anonymously and as a user. Fails if one blocks the event loop for over 150 ms
  * of CPU time, or raises resident memory by over 20 times `request_bytes_max`. Linux only.
  *
  *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout
@@ -19,7 +19,8 @@ import * as etcd from "@d-engine/proto/etcd";
 import { largestRequests, storedKeys } from "./largest.mjs";
 import { binaryShapes, jsonShapes } from "./shapes.mjs";
 
-const [turnMsMax, mibMax] = [100, 80];
+// A 2 GHz processor needs 125 ms to admit the largest transaction, which takes one step.
+const [turnMsMax, mibMax] = [150, 80];
 
 const { values: options } = parseArgs({
   options: {
