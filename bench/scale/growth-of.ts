@@ -15,7 +15,7 @@ export interface RowGrowth extends RowCosts {
 }
 
 /** The allowed cost growth per tenfold increase in keys. */
-export const GROWTH_MAX = { not: 1.3, "with the keys": 13 } as const satisfies Record<
+export const GROWTH_MAX = { not: 1.3, slowly: 3, "with the keys": 13 } as const satisfies Record<
   ScaleRow["grows"],
   number
 >;

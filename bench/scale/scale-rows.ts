@@ -5,7 +5,7 @@ import { type ScaleStore, WATCHES_MAX } from "./scale-store.js";
 export interface ScaleRow {
   readonly name: string;
   /** How the cost is allowed to grow with the number of keys. */
-  readonly grows: "not" | "with the keys";
+  readonly grows: "not" | "slowly" | "with the keys";
   /** Whether CPU time is checked too, not only steps. @defaultValue true */
   readonly isTimed?: boolean | undefined;
   /** Caps the repetitions of a slow row that is far from its limit. @defaultValue no cap */
@@ -48,7 +48,8 @@ const embedded: readonly ScaleRow[] = [
   },
   {
     name: "read ten deleted keys at a past revision",
-    grows: "not",
+    // The read searches once for every 1,024 later events, and the delete has one for each key.
+    grows: "slowly",
     calls: 3_000,
     prepare: async (store) => {
       const { client } = store;

@@ -33,12 +33,12 @@ describe("the cost of a call as the store grows", () => {
       await store.disconnectAll();
       const call = await prepare(store);
       const tried = [await costOf(1, call)];
-      while (grows === "not" && tried.length < tries) tried.push(await costOf(1, call));
+      while (grows !== "with the keys" && tried.length < tries) tried.push(await costOf(1, call));
       costs.push(tried.reduce((least, cost) => (cost.steps < least.steps ? cost : least)));
     }
     const { stepGrowth } = growthOf({ name, grows, sizes, costs });
     // Guard against uninstrumented work, which would appear to be free.
-    if (grows !== "not") expect(costs[0]?.steps).toBeGreaterThan(sizes[0]! / 20);
+    if (grows === "with the keys") expect(costs[0]?.steps).toBeGreaterThan(sizes[0]! / 20);
     expect(stepGrowth).toBeLessThanOrEqual(GROWTH_MAX[grows]);
   });
 });
