@@ -51,7 +51,7 @@ describe("KvNode.read", () => {
   it("reads many keys at one revision while a write completes", async () => {
     const { clock, node } = await startWith(3);
     const { get } = KvView.prototype;
-    const slow = vi.spyOn(KvView.prototype, "get").mockImplementation(function (key) {
+    const slow = vi.spyOn(KvView.prototype, "get").mockImplementation(function (this: KvView, key) {
       clock.stall(0.02);
       return get.call(this, key);
     });
