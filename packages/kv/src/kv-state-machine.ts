@@ -594,6 +594,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   /** Calls `KvView.hold` for all views in use, for a reader that does not know its own. @internal */
   holdViews(): () => void {
+    this.keepFiles();
     return this.paged.pager.pins.hold();
   }
 

@@ -54,7 +54,9 @@ export class FilePins {
 
   /** Holds the files of every view that is in use, until the returned function is called. */
   hold(): () => void {
-    const releases = this.#pins.filter(({ isActive }) => isActive).map((pin) => pin.hold());
+    // Leave out pins that are only held, or overlapping readers would pass them on forever.
+    const used = this.#pins.filter((pin) => pin.isActive && pin.idleTicks < idleTicksMax);
+    const releases = used.map((pin) => pin.hold());
     return () => {
       for (const release of releases) release();
     };
