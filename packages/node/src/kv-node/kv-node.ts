@@ -484,7 +484,7 @@ export class KvNode implements LocalNode {
         const access = accessOf(store.auth, options?.caller);
         if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
         const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
-        return "kind" in answer ? answer : new LongRead(answer);
+        return "kind" in answer ? answer : new LongRead(answer, () => store.holdViews());
       },
       options,
       () => this.#rangesOf(decoded),

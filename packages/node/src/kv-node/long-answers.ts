@@ -61,6 +61,7 @@ export function scanAll<Entry>(
       }
       return { entries, revision };
     })(),
+    () => view.hold(),
   );
 }
 
@@ -81,5 +82,6 @@ export function getAll(
       }
       return values;
     })(),
+    () => view.hold(),
   );
 }

@@ -8,9 +8,12 @@ import { type Gauge, Waiter } from "../waiter.js";
  */
 export class LongRead<T> {
   readonly steps: Iterator<unknown, T>;
+  /** Keeps the view readable behind other long reads, until the returned function is called. */
+  readonly hold: () => () => void;
 
-  constructor(steps: Iterator<unknown, T>) {
+  constructor(steps: Iterator<unknown, T>, hold: () => () => void) {
     this.steps = steps;
+    this.hold = hold;
   }
 }
 
@@ -20,6 +23,8 @@ export class PendingRead extends Waiter<unknown> {
   readonly serve: () => unknown;
   /** The remaining steps of a long read that has started. */
   steps: Iterator<unknown, unknown> | undefined;
+  /** Releases the view of a long read that has started. */
+  releaseView: (() => void) | undefined;
 
   constructor(
     gauge: Gauge,

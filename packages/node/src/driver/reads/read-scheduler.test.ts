@@ -34,6 +34,7 @@ function newScheduler() {
   return { clock, gauge, state, line: scheduler, served, ended, pending };
 }
 
+const noView = () => () => undefined;
 const late = (): Error => new EngineError("CLUSTER_UNAVAILABLE", "late");
 
 describe("ReadScheduler", () => {
@@ -72,7 +73,7 @@ describe("ReadScheduler", () => {
       }
       return "whole";
     };
-    const long = new PendingRead(gauge, 1e9, () => new LongRead(steps()), undefined);
+    const long = new PendingRead(gauge, 1e9, () => new LongRead(steps(), noView), undefined);
     line.add(long);
     line.add(pending("short", 1));
     line.run();
@@ -92,7 +93,7 @@ describe("ReadScheduler", () => {
       served.push(name);
     };
     for (const name of ["a", "b", "c"]) {
-      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name)), undefined);
+      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name), noView), undefined);
       follow(read.promise);
       line.add(read);
     }
@@ -101,6 +102,34 @@ describe("ReadScheduler", () => {
     expect([served, gauge.count]).toEqual([["a"], 2]);
     line.failAll(new EngineError("CLOSED", "closed"));
     expect([line.isBusy, gauge.count]).toEqual([false, 0]);
+  });
+
+  it("holds the view of a long read until the read ends, in any way", async () => {
+    const { clock, gauge, line } = newScheduler();
+    const held = new Set<string>();
+    const abort = new AbortController();
+    const parts = function* (name: string) {
+      for (let part = 0; part < 10; part += 1) yield clock.stall(11);
+      if (name === "throws") throw new Error(name);
+    };
+    for (const name of ["finishes", "throws", "aborted", "closed"]) {
+      const hold = () => {
+        held.add(name);
+        return () => void held.delete(name);
+      };
+      const signal = name === "aborted" ? abort.signal : undefined;
+      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name), hold), signal);
+      follow(read.promise);
+      line.add(read);
+    }
+    line.run();
+    await clock.advanceUntil(() => gauge.count === 3);
+    expect([...held]).toEqual(["throws", "aborted", "closed"]);
+    abort.abort();
+    await clock.advanceUntil(() => !held.has("aborted"));
+    expect([...held]).toEqual(["closed"]);
+    line.failAll(new EngineError("CLOSED", "closed"));
+    expect([...held]).toEqual([]);
   });
 
   it("fails queued reads on timeout, abort and close without serving them", async () => {

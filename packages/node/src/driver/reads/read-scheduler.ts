@@ -98,6 +98,7 @@ export class ReadScheduler {
     this.#next = 0;
     for (let long = this.#long.shift(); long !== undefined; long = this.#long.shift()) {
       long.fail(error);
+      long.releaseView?.();
     }
   }
 
@@ -132,6 +133,7 @@ export class ReadScheduler {
         return;
       }
       waiter.steps = value.steps;
+      waiter.releaseView = value.hold();
       this.#long.push(waiter);
     } catch (error) {
       waiter.fail(error);
@@ -149,6 +151,7 @@ export class ReadScheduler {
       waiter.fail(error);
     }
     this.#long.shift();
+    waiter.releaseView?.();
   }
 
   #schedule(): void {
