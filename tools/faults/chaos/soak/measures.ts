@@ -20,13 +20,20 @@ export interface Quantity<Line> extends About {
 
 const mebibyte = 1024 * 1024;
 
+/** Excludes V8's reserved heap, which fluctuates by about 10 MiB. */
+export const OUTSIDE_HEAP: Quantity<Usage> = {
+  what: "memory outside the heap",
+  unit: "MiB",
+  bound: 8,
+  of: outsideHeap,
+};
+
 export const PROCESS_QUANTITIES: readonly Quantity<Usage>[] = [
   // At 200 calls per second, leaking one pointer per call exceeds 5 MiB per hour.
   { what: "live memory", unit: "MiB", bound: 3, of: (line) => inMebibytes(line.liveBytes) },
   // V8 compiles and discards up to 2 MiB in ten minutes, which would drown out a small leak.
   { what: "compiled code", unit: "MiB", bound: 12, of: (line) => inMebibytes(line.codeBytes) },
-  // Excludes V8's reserved heap, which fluctuates by about 10 MiB.
-  { what: "memory outside the heap", unit: "MiB", bound: 8, of: outsideHeap },
+  OUTSIDE_HEAP,
   { what: "descriptors", unit: "", bound: 4, of: ({ descriptors }) => descriptors },
 ];
 

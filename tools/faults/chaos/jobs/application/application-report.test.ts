@@ -86,7 +86,15 @@ describe("the usage of an hour", () => {
     expect(found(host(peaks), guest)).toBe("");
   });
 
+  const outsideHeap = (bytes: number) => ({ anonymousBytes: 65e6 + bytes, heapTotalBytes: 0 });
+
+  it("may have one step in the host's memory outside the heap", () => {
+    const step: Change = (hours) => outsideHeap(hours * 1e6 + (hours < 0.72 ? 0 : 12e6));
+    expect(found(host(step), guest)).toBe("");
+  });
+
   it.each<[string, Change]>([
+    ["memory outside the heap of the host grows", (hours) => outsideHeap(hours * 10e6)],
     ["live memory of the host grows", (hours) => ({ liveBytes: hours * 4e6 })],
     ["keys of the store grows", (hours) => ({ keys: hours * 3_600 })],
     ["data directory of the store grows", (hours) => ({ dataBytes: hours * 30e6 })],

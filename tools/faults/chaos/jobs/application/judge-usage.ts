@@ -3,11 +3,12 @@ import {
   inMebibytes,
   type Measure,
   measureAll,
+  OUTSIDE_HEAP,
   PROCESS_QUANTITIES,
   type Quantity,
 } from "../../soak/measures.js";
 import type { Usage } from "../../soak/read-usage.js";
-import { lowPoints, median, type Point, pointsOf } from "../../soak/trend.js";
+import { growthOf, lowPoints, median, type Point, pointsOf } from "../../soak/trend.js";
 import type { Violation } from "../history.js";
 import { backupIntervalMs, TREND_MINUTES_MIN } from "./application-plan.js";
 import type { ShopEntry, StoreSample } from "./shop-events.js";
@@ -85,9 +86,20 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
       .filter(({ of }) => hasJumped(lows(pointsOf(samples, of))))
       .map(({ what }) => `${what} of ${owner} ends at over twice its usual level`),
   );
-  for (const message of [...excessesOf(measures), ...jumps])
+  // The allocator keeps the memory of a backup's highest peak. That is one step, unlike a leak.
+  const judged = hasFlatHalf(lows(pointsOf(host, OUTSIDE_HEAP.of)), OUTSIDE_HEAP.bound)
+    ? measures.filter(({ what }) => what !== `${OUTSIDE_HEAP.what} of the host`)
+    : measures;
+  for (const message of [...excessesOf(judged), ...jumps])
     violations.push({ rule: "usage stays flat", message });
   return { measures, violations, missed: [] };
+}
+
+function hasFlatHalf(points: readonly Point[], perHourMax: number): boolean {
+  const middle = points.length >> 1;
+  return [points.slice(0, middle), points.slice(middle)]
+    .map(growthOf)
+    .some((growth) => growth !== undefined && growth.perHour <= perHourMax);
 }
 
 /** A trend takes growth in the last few points for outliers. */
