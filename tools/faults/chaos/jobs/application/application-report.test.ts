@@ -95,7 +95,7 @@ describe("the usage of an hour", () => {
 
   it.each<[string, Change]>([
     ["memory outside the heap of the host grows", (hours) => outsideHeap(hours * 10e6)],
-    ["live memory of the host grows", (hours) => ({ liveBytes: hours * 4e6 })],
+    ["live memory of the host grows", (hours) => ({ liveBytes: hours * 7e6 })],
     ["keys of the store grows", (hours) => ({ keys: hours * 3_600 })],
     ["data directory of the store grows", (hours) => ({ dataBytes: hours * 30e6 })],
     ["backups of the store grows", (hours) => ({ backupBytes: hours * 120e6 })],

@@ -30,6 +30,10 @@ export const STORE_QUANTITIES: readonly Quantity<Sample>[] = [
   // Each full backup holds the history, whose size swings by a quarter.
   { what: "backups", unit: "MiB", bound: 96, of: (one) => inMebibytes(one.backupBytes) },
 ];
+/** The backup keeps recent pieces for merging, whose size swings by 2 MiB between samples. */
+const hostQuantities = PROCESS_QUANTITIES.map((one) =>
+  one.what === "live memory" ? { ...one, bound: 6 } : one,
+);
 /** The manual tells users to plan for this multiple of their data. */
 const pageFileRatioMax = 3;
 
@@ -76,7 +80,7 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
   // A full backup takes memory and keeps old page files, for longer if the machine is busy.
   const lows = (points: Point[]) => lowPoints(points, backupIntervalMs(minutes) / 3_600_000);
   const subjects: [readonly Quantity<Sample>[], string, Sample[]][] = [
-    [PROCESS_QUANTITIES, "the host", host],
+    [hostQuantities, "the host", host],
     [PROCESS_QUANTITIES, "the guest", guest],
     [STORE_QUANTITIES, "the store", host],
   ];
