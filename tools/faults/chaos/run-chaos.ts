@@ -85,8 +85,8 @@ const thinkMsMax = 40;
 /** The probability that two faults overlap. */
 const overlapShare = 0.3;
 const calmMs = 3_000;
-/** How long a run may be extended to reach its coverage targets. */
-const overtimeMsMax = 90_000;
+/** To reach its coverage targets, a run may be extended by its own length, or by this much. */
+const shortOvertimeMs = 90_000;
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
 /** These hold with membership changes, whose logs are short. */
@@ -253,7 +253,7 @@ class ChaosRun {
   }
 
   /**
-   * Injects faults for the requested time, then for up to `overtimeMsMax` to meet coverage targets.
+   * Injects faults for the requested time, then for a limited overtime to meet coverage targets.
    */
   async #faults(cluster: ChaosCluster, network: Network, history: HistoryRecorder): Promise<void> {
     const { minutes, membership, electionTimeoutMs } = this.#options;
@@ -284,7 +284,7 @@ class ChaosRun {
       this.#rounds = deck.rounds;
       const nowMs = performance.now();
       if (nowMs >= untilMs && deck.rounds > 0) {
-        lastMs ??= nowMs + overtimeMsMax;
+        lastMs ??= nowMs + Math.max(shortOvertimeMs, minutes * 60_000);
         this.#dueSeconds ??= this.#seconds;
         if (nowMs >= lastMs || this.#shortfalls(network, history).length === 0) return;
       }
