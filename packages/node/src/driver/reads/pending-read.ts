@@ -9,9 +9,9 @@ import { type Gauge, Waiter } from "../waiter.js";
 export class LongRead<T> {
   readonly steps: Iterator<unknown, T>;
   /** Keeps the view readable behind other long reads, until the returned function is called. */
-  readonly hold: () => () => void;
+  readonly hold?: (() => () => void) | undefined;
 
-  constructor(steps: Iterator<unknown, T>, hold: () => () => void) {
+  constructor(steps: Iterator<unknown, T>, hold?: () => () => void) {
     this.steps = steps;
     this.hold = hold;
   }

@@ -34,7 +34,6 @@ function newScheduler() {
   return { clock, gauge, state, line: scheduler, served, ended, pending };
 }
 
-const noView = () => () => undefined;
 const late = (): Error => new EngineError("CLUSTER_UNAVAILABLE", "late");
 
 describe("ReadScheduler", () => {
@@ -73,7 +72,7 @@ describe("ReadScheduler", () => {
       }
       return "whole";
     };
-    const long = new PendingRead(gauge, 1e9, () => new LongRead(steps(), noView), undefined);
+    const long = new PendingRead(gauge, 1e9, () => new LongRead(steps()), undefined);
     line.add(long);
     line.add(pending("short", 1));
     line.run();
@@ -93,7 +92,7 @@ describe("ReadScheduler", () => {
       served.push(name);
     };
     for (const name of ["a", "b", "c"]) {
-      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name), noView), undefined);
+      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name)), undefined);
       follow(read.promise);
       line.add(read);
     }

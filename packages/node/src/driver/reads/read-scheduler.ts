@@ -133,7 +133,7 @@ export class ReadScheduler {
         return;
       }
       waiter.steps = value.steps;
-      waiter.releaseView = value.hold();
+      waiter.releaseView = value.hold?.();
       this.#long.push(waiter);
     } catch (error) {
       waiter.fail(error);
