@@ -65,7 +65,6 @@ export const TURNS = [
   "packages/d-engine/test/etcd-gateway-streams.test.ts",
   "tools/checks/interop/h2spec.test.ts",
   "tools/checks/interop/bullmq-from-redis.test.ts",
-  "tools/checks/platforms/runtimes.test.ts",
   "tools/checks/platforms/windows.test.ts",
   "tools/faults/chaos/failover/failover.test.ts",
   "tools/faults/chaos/scenarios/rolling-settings.test.ts",
@@ -124,8 +123,11 @@ export const TURNS = [
   "packages/d-engine/test/cli/queue-commands.test.ts",
 ];
 
+/** For each turn, the files that it leaves to the others. */
+export const RESTING_BY_TURN = [0, 1, 2].map((turn) => TURNS.filter((_, at) => at % 3 !== turn));
+
 /** `sample` reads the seed's last digits. With those, a file would always get the same variants. */
-const turn = Math.floor(seed / 1_000) % 3;
+const turn = Math.floor(seed / 1_000) % RESTING_BY_TURN.length;
 
 /** The files that this run leaves to another. A release and a run outside CI leave none. */
-export const RESTING_FILES: string[] = runsAll ? [] : TURNS.filter((_, at) => at % 3 !== turn);
+export const RESTING_FILES: string[] = runsAll ? [] : (RESTING_BY_TURN[turn] as string[]);

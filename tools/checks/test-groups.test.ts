@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { LONG_FILES } from "./longest-first.js";
-import { TURNS } from "./taking-turns.js";
+import { RESTING_BY_TURN, TURNS } from "./taking-turns.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -30,10 +30,10 @@ function groupsOfFiles(): Map<string, string[]> {
   return groups;
 }
 
+const found = groupsOfFiles();
 const { scripts } = JSON.parse(readText("package.json")) as { scripts: Record<string, string> };
 
 it("every test file belongs to exactly one group, and every group to exactly one command", () => {
-  const found = groupsOfFiles();
   const files = listPaths().filter((path) => path.endsWith(".test.ts"));
   expect([...found.keys()].sort()).toEqual(files);
   expect([...found].filter(([, groups]) => groups.length !== 1)).toEqual([]);
@@ -50,6 +50,13 @@ it("starts only existing files first", () => {
 
 it("lets only existing files take turns, each once", () => {
   expect(listPaths().filter((path) => TURNS.includes(path))).toEqual([...TURNS].sort());
+});
+
+it("leaves every group a file in every turn, because vitest fails if it finds none", () => {
+  for (const resting of RESTING_BY_TURN) {
+    const running = [...found].flatMap(([path, groups]) => (resting.includes(path) ? [] : groups));
+    expect(new Set(running)).toEqual(new Set([...found.values()].flat()));
+  }
 });
 
 it("CI runs every npm script that checks something", () => {
