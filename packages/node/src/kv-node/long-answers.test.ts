@@ -5,6 +5,8 @@ import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant } from "../driver/testing/kv-commands.js";
 import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
+import { AnswerBytes } from "./answer-bytes.js";
+import { getAll, scanAll } from "./long-answers.js";
 
 async function startWith(keys: number) {
   const running = await startLeader();
@@ -82,5 +84,30 @@ describe("KvNode.query", () => {
       kind: "leases",
       ids,
     });
+  });
+});
+
+describe("the page files of a long read", () => {
+  const take = (key: Uint8Array) => key;
+  const keys = Array.from({ length: 2_000 }, () => utf8("k/10000"));
+
+  it.each([
+    ["a scan", (store) => scanAll(store, { prefix: utf8("k/"), take })],
+    ["a read of many keys", (store) => getAll(store, keys, new AnswerBytes(1e6, "read fewer"))],
+    ["a response that has used no view yet", (store) => ({ hold: () => store.holdViews() })],
+  ])("stay until %s releases them", async (_, begin) => {
+    const { store } = (await startWith(1_001)).node;
+    const idle = () => {
+      for (let tick = 0; tick < 100; tick++) store.paged.pager.pins.tick();
+    };
+    idle();
+    const release = begin(store).hold();
+    const { pin } = store.paged.forest.space;
+    // The state moves on to other files.
+    pin.holders--;
+    idle();
+    expect(pin.isActive).toBe(true);
+    release();
+    expect(pin.isActive).toBe(false);
   });
 });
