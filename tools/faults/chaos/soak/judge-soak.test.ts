@@ -71,6 +71,18 @@ describe("judgeSoak", () => {
     expect(judgeSoak(record(growth)).problems).toEqual([expect.stringMatching(problem)]);
   });
 
+  it.each([
+    { title: "does not mistake a won election for a leak", liveMiB: 0, leadsLate: true },
+    { title: "detects a leak in a node that loses an election", liveMiB: 12, leadsLate: false },
+  ])("$title", ({ liveMiB, leadsLate }) => {
+    const lines = record({ liveMiB }).map((line) =>
+      line.kind === "node" && line.node === 2 && line.liveBytes && line.atS > 2700 === leadsLate
+        ? { ...line, leads: true, liveBytes: line.liveBytes + 4 * mebibyte }
+        : line,
+    );
+    expect(judgeSoak(lines).problems).toHaveLength(liveMiB === 0 ? 0 : 1);
+  });
+
   it("does not evaluate growth in a run of only ten minutes", () => {
     expect(judgeSoak(record({ liveMiB: 100 }, 1 / 6))).toEqual({ problems: [], measures: [] });
   });

@@ -60,7 +60,7 @@ function measuresOf(lines: readonly SoakLine[]): readonly Measure[] {
   const latencies = calm.map(({ atS, puts }) => ({ atH: atS / 3600, value: puts.p99 }));
   return [
     ...lives.flatMap((life) =>
-      measureAll(nodeQuantities, `node ${life[0]!.node}`, life.filter(isJudged)),
+      measureAll(nodeQuantities, `node ${life[0]!.node}`, byRole(life.filter(isJudged))),
     ),
     measureShare({ what: "p99 of puts, ms", unit: "%", bound: latencyBound }, latencies),
     measureShare(
@@ -68,6 +68,11 @@ function measuresOf(lines: readonly SoakLine[]): readonly Measure[] {
       cpuPerCall(calm, readings),
     ),
   ].filter((measured) => measured !== undefined);
+}
+
+/** A leader holds more memory and connections, so an election could look like a leak or hide one. */
+function byRole(lines: readonly NodeLine[]): NodeLine[][] {
+  return [lines.filter(({ leads }) => leads), lines.filter(({ leads }) => !leads)];
 }
 
 /** Measures relative growth, in percent per hour. */

@@ -41,19 +41,19 @@ export const PROCESS_QUANTITIES: readonly Quantity<Usage>[] = [
 export function measureAll<Line extends { readonly atS: number }>(
   quantities: readonly Quantity<Line>[],
   owner: string,
-  lines: readonly Line[],
+  groups: readonly (readonly Line[])[],
   select = (points: Point[]) => points,
 ): Measure[] {
-  return quantities.flatMap(
-    ({ of, what, unit, bound }) =>
-      measure({ what: `${what} of ${owner}`, unit, bound }, select(pointsOf(lines, of))) ?? [],
-  );
+  return quantities.flatMap(({ of, what, unit, bound }) => {
+    const points = groups.map((lines) => select(pointsOf(lines, of)));
+    return measure({ what: `${what} of ${owner}`, unit, bound }, ...points) ?? [];
+  });
 }
 
-export function measure(about: About, points: readonly Point[]): Measure | undefined {
-  const growth = growthOf(points);
+export function measure(about: About, ...groups: (readonly Point[])[]): Measure | undefined {
+  const growth = growthOf(...groups);
   if (growth === undefined) return undefined;
-  return { ...about, level: median(points.map(({ value }) => value)), growth };
+  return { ...about, level: median(groups.flat().map(({ value }) => value)), growth };
 }
 
 /** Describes each quantity that grows too fast. */

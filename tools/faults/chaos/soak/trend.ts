@@ -24,16 +24,23 @@ const deviations = 2.576;
  * Estimates the trend with Theil-Sen: the median slope over all pairs, which holds up even if
  * almost a third of the points are outliers. The interval uses Sen's rank method. Returns
  * `undefined` for too few points.
+ *
+ * Points are paired only within their group, so groups may lie at different levels.
  */
-export function growthOf(points: readonly Point[]): Growth | undefined {
-  const some = thinned(points, pointsMax);
-  const count = some.length;
-  if (count < pointsMin) return undefined;
-  const slopes = some.flatMap((a, at) =>
-    some.slice(at + 1).map((b) => (b.value - a.value) / (b.atH - a.atH)),
-  );
+export function growthOf(...groups: (readonly Point[])[]): Growth | undefined {
+  const total = groups.flat().length;
+  if (total < pointsMin) return undefined;
+  const slopes: number[] = [];
+  let variance = 0;
+  for (const points of groups.filter(({ length }) => length > 0)) {
+    const some = thinned(points, (pointsMax * points.length) / total);
+    const count = some.length;
+    for (const [at, a] of some.entries())
+      for (const b of some.slice(at + 1)) slopes.push((b.value - a.value) / (b.atH - a.atH));
+    variance += (count * (count - 1) * (2 * count + 5)) / 18;
+  }
   slopes.sort((a, b) => a - b);
-  const spread = deviations * Math.sqrt((count * (count - 1) * (2 * count + 5)) / 18);
+  const spread = deviations * Math.sqrt(variance);
   const rank = (at: number): number => slopes[Math.min(slopes.length - 1, Math.max(0, at))]!;
   return {
     perHour: median(slopes),

@@ -84,7 +84,9 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
     [PROCESS_QUANTITIES, "the guest", guest],
     [STORE_QUANTITIES, "the store", host],
   ];
-  const measures = subjects.flatMap((subject) => measureAll(...subject, lows));
+  const measures = subjects.flatMap(([quantities, owner, samples]) =>
+    measureAll(quantities, owner, [samples], lows),
+  );
   const jumps = subjects.flatMap(([quantities, owner, samples]) =>
     quantities
       .filter(({ of }) => hasJumped(lows(pointsOf(samples, of))))
@@ -102,7 +104,7 @@ export function judgeUsage(lives: readonly Sample[][], minutes: number): UsageVe
 function hasFlatHalf(points: readonly Point[], perHourMax: number): boolean {
   const middle = points.length >> 1;
   return [points.slice(0, middle), points.slice(middle)]
-    .map(growthOf)
+    .map((half) => growthOf(half))
     .some((growth) => growth !== undefined && growth.perHour <= perHourMax);
 }
 
