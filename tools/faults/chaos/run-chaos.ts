@@ -85,7 +85,11 @@ const thinkMsMax = 40;
 /** The probability that two faults overlap. */
 const overlapShare = 0.3;
 const calmMs = 3_000;
-/** To reach its coverage targets, a run may be extended by its own length, or by this much. */
+/**
+ * To reach its coverage targets, a run may be extended by this many times its length. Seven nodes
+ * and their clients complete only ten operations a second on two slow cores.
+ */
+const overtimeFactor = 3;
 const shortOvertimeMs = 90_000;
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
@@ -284,7 +288,7 @@ class ChaosRun {
       this.#rounds = deck.rounds;
       const nowMs = performance.now();
       if (nowMs >= untilMs && deck.rounds > 0) {
-        lastMs ??= nowMs + Math.max(shortOvertimeMs, minutes * 60_000);
+        lastMs ??= nowMs + Math.max(shortOvertimeMs, overtimeFactor * minutes * 60_000);
         this.#dueSeconds ??= this.#seconds;
         if (nowMs >= lastMs || this.#shortfalls(network, history).length === 0) return;
       }
