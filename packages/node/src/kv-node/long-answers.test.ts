@@ -1,5 +1,5 @@
 import { workDone, workSince } from "@d-engine/core";
-import { KvView } from "@d-engine/kv";
+import { type KvStateMachine, KvView } from "@d-engine/kv";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant } from "../driver/testing/kv-commands.js";
@@ -91,7 +91,7 @@ describe("the page files of a long read", () => {
   const take = (key: Uint8Array) => key;
   const keys = Array.from({ length: 2_000 }, () => utf8("k/10000"));
 
-  it.each([
+  it.each<[string, (store: KvStateMachine) => unknown]>([
     ["a scan", (store) => scanAll(store, { prefix: utf8("k/"), take })],
     ["a read of many keys", (store) => getAll(store, keys, new AnswerBytes(1e6, "read fewer"))],
     ["a response that has used no view yet", (store) => ({ hold: () => store.holdViews() })],
@@ -101,7 +101,7 @@ describe("the page files of a long read", () => {
       for (let tick = 0; tick < 100; tick++) store.paged.pager.pins.tick();
     };
     idle();
-    const release = begin(store).hold();
+    const release = (begin(store) as Pick<KvView, "hold">).hold();
     const { pin } = store.paged.forest.space;
     // The state moves on to other files.
     pin.holders--;
