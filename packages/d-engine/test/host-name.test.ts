@@ -2,6 +2,7 @@ import { freePort } from "@d-engine/harness";
 import { silentLogger } from "@d-engine/server";
 import { thisHost } from "@d-engine/server/internal";
 import { afterEach, expect, it, vi } from "vitest";
+import { reportsSlowLoop } from "./busy-machine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 afterEach(() => vi.restoreAllMocks());
@@ -45,5 +46,5 @@ it("a node outside the pattern's range can join with the same initialCluster set
     expect(await second.client().getString("k")).toBe("v");
     await second.close();
   }
-  expect(warnings).toEqual([]);
+  expect(warnings.filter((line) => !reportsSlowLoop(line))).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLI, freePort, NodeProcess } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { reportsSlowLoop } from "../busy-machine.js";
 
 let folder: string;
 let listen: string;
@@ -41,8 +42,7 @@ describe("d-engine start", () => {
       const node = await startNode();
       expect((await node.kill(signal)).status).toBe(0);
       expect(node.stdout).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
-      // On a busy machine, the node notes that its event loop was slow.
-      expect(node.stderr.replace(/^d-engine: note: an event-loop iteration .*\n/gm, "")).toBe("");
+      expect(node.stderr.split("\n").filter((line) => !reportsSlowLoop(line))).toEqual([""]);
     },
   );
 

@@ -13,11 +13,12 @@ import { planNode } from "../../src/cli/etcd/serve/plan-node.js";
 import { readFlags } from "../../src/cli/etcd/serve/read-flags.js";
 import type { Environment } from "../../src/config/environment.js";
 import { StandaloneEngine } from "../../src/standalone-engine.js";
+import { reportsSlowLoop } from "../busy-machine.js";
 
 /** A temporary folder, and everything that a test of `etcd serve` has to close. */
 export class ServeBed implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "etcd-serve-"));
-  /** The warnings of all nodes. */
+  /** The warnings of all nodes, except those about the machine's speed. */
   readonly warnings: string[] = [];
   /** Their other log lines. */
   readonly notes: string[] = [];
@@ -25,7 +26,8 @@ export class ServeBed implements AsyncDisposable {
 
   readonly logger = {
     info: (line: string): void => void this.notes.push(line),
-    warn: (line: string): void => void this.warnings.push(line),
+    warn: (line: string): void =>
+      void (reportsSlowLoop(line) ? this.notes : this.warnings).push(line),
     error: (line: string): void => void this.warnings.push(line),
   };
 
