@@ -34,7 +34,10 @@ const oneByOne = {
     "packages/{rpc,client,backup,server,d-engine}/test/**/*.test.ts",
     "packages/server/src/repair/{data-repair,page-repair,start-agreement}.test.ts",
     "packages/etcd/test/*like-etcd.test.ts",
-    "tools/build/npm-start.test.ts",
+    "packages/storage/src/repair/directory-repair.test.ts",
+    "packages/backup/src/upload/{continuous-backup,retention,start-mistakes}.test.ts",
+    "packages/adapters/src/bullmq/limits.test.ts",
+    "tools/build/{npm-start,ensure-built}.test.ts",
   ],
   /**
    * User-facing material, run as published: docs, examples, packages and other languages' clients.
@@ -59,7 +62,9 @@ const oneByOne = {
    */
   simulations: [
     "packages/simulator/src/{run-plan,after-loss}.test.ts",
-    "packages/simulator/src/scenarios/{disks,members,turns,moves}.test.ts",
+    "packages/simulator/src/scenarios/{disks,members,turns,moves,reads,copies}.test.ts",
+    "packages/core/test/membership/joint-crashes.test.ts",
+    "packages/node/src/driver/checkpoints/random-writes.test.ts",
     "packages/simulator/src/checkers/linearizability.test.ts",
     "packages/simulator/src/scenarios/{checkpoints,elections,lifetimes,replacement,snapshots,votes}.test.ts",
     "packages/d-engine/src/{shared/handover,transact-simulation}.test.ts",
@@ -77,7 +82,11 @@ const oneByOne = {
     "tools/faults/model/model.test.ts",
     "tools/faults/fuzz/fuzz.test.ts",
     "packages/etcd/src/snapshot/etcd-file.test.ts",
-    "bench/bench.test.ts",
+    "packages/etcd/src/import/damaged-file.test.ts",
+    "packages/backup/src/operator-model.test.ts",
+    "packages/kv/test/damage-model.test.ts",
+    "packages/testing/src/simulate.test.ts",
+    "bench/{bench,scale/scale}.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
     // It needs a process in which no earlier file has opened a port.
     "packages/d-engine/src/blocking-writes.test.ts",

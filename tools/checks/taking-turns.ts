@@ -121,6 +121,9 @@ export const TURNS = [
   "tools/checks/interop/node-quick-start.test.ts",
   "packages/d-engine/test/repair-process.test.ts",
   "packages/d-engine/test/cli/queue-commands.test.ts",
+  "bench/scale/scale.test.ts",
+  "tools/build/ensure-built.test.ts",
+  "packages/node/src/driver/checkpoints/random-writes.test.ts",
 ];
 
 /** For each turn, the files that it leaves to the others. */
