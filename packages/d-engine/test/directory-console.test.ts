@@ -249,7 +249,7 @@ describe("d-engine console next to an application", () => {
       await picture("locks-phone");
       await open("Queues");
       await page.getByRole("link", { name: "!first" }).click();
-      await row("TypeError").waitFor();
+      await page.locator(".job-rows tr", { hasText: "TypeError" }).waitFor();
       await picture("queues-phone");
       await open("Processes");
       await row(new RegExp(`^host.* pid ${process.pid} on`)).waitFor();

@@ -225,12 +225,12 @@ describe.runIf(hasOpenssl)("the TLS flags of etcd serve (needs openssl)", () => 
       ...[...certFlags("", own, ca), "--client-cert-auth", "--election-timeout=500"],
       ...[...certFlags("peer-", own, ca), ...certFlags("peer-client-", caller)],
     ];
+    // Issuing blocks this process, which would make the handshakes of running nodes time out.
+    const users = [ca.issue("root", "DNS:client"), ca.issue("stranger", "DNS:client")] as const;
     await Promise.all(members.map(({ flags }) => bed.start([...flags, ...more])));
-    const as = (name: string) => {
-      const { cert, key } = ca.issue(name, "DNS:client");
-      return members.map(({ clientUrl }) => bed.grpc(clientUrl, { ca: ca.ca, cert, key }));
-    };
-    const [root, stranger] = [as("root"), as("stranger")];
+    const as = ({ cert, key }: typeof own) =>
+      members.map(({ clientUrl }) => bed.grpc(clientUrl, { ca: ca.ca, cert, key }));
+    const [root, stranger] = [as(users[0]), as(users[1])];
     await root[0]!.ask(Auth.method.userAdd, { name: "root", password: "secret" });
     await root[0]!.ask(Auth.method.userGrantRole, { user: "root", role: "root" });
     expect(await root[0]!.ask(Auth.method.authEnable, {})).toHaveProperty("answer");
