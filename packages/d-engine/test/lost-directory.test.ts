@@ -6,6 +6,8 @@ import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 import { temporaryDirectory } from "./engine-in.js";
 
 const quick = { electionTimeoutMs: 300, heartbeatIntervalMs: 50, segmentBytes: 4 << 20 };
+/** For tests in which a busy machine must not cause an election. */
+const steady = { electionTimeoutMs: 1_500 };
 const readyTimeoutMs = 20_000;
 
 /** A three-member cluster whose settings change only when a member moves. */
@@ -110,8 +112,20 @@ describe("a member that lost its directory", () => {
 });
 
 describe("replacing a member manually", () => {
+  it("is rejected for a running member although the leader changes meanwhile", async () => {
+    await using trio = await Trio.start(steady);
+    const leader = await trio.leader();
+    const [running, next] = [1, 2, 3].filter((id) => id !== leader.identity.nodeId);
+    await Promise.all([
+      expect(leader.admin.replaceMember(running!, { timeoutMs: 30_000 })).rejects.toThrow(
+        "is running",
+      ),
+      leader.admin.transferLeadership(next!),
+    ]);
+  });
+
   it("is rejected if the member is running or quorum would be lost", async () => {
-    await using trio = await Trio.start();
+    await using trio = await Trio.start(steady);
     const leader = await trio.leader();
     const [running, away] = [1, 2, 3].filter((id) => id !== leader.identity.nodeId);
     await expect(leader.admin.replaceMember(running!)).rejects.toMatchObject({
@@ -123,7 +137,7 @@ describe("replacing a member manually", () => {
       const { peers } = await leader.admin.status();
       return peers.find(({ id }) => id === away)?.silentMs ?? 0;
     };
-    await expect.poll(silence).toBeGreaterThan(2 * quick.electionTimeoutMs);
+    await expect.poll(silence).toBeGreaterThan(2 * steady.electionTimeoutMs);
     await expect(leader.admin.replaceMember(running!, { force: true })).rejects.toMatchObject({
       code: "QUORUM_AT_RISK",
       outcome: "rejected",

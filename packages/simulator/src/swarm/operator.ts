@@ -77,8 +77,8 @@ export class Operator {
         }),
       leaderStatus: (_options: CallOptions) =>
         this.#atLeader(async (driver) => {
-          const { id: nodeId, peers } = driver.status();
-          return { nodeId, peers } as unknown as NodeReport;
+          const { id: nodeId, role, peers } = driver.status();
+          return { nodeId, role, peers } as unknown as NodeReport;
         }),
       addMember: ({ id, address, status }, options) => {
         const asked = status === "readOnly" ? "readOnly" : "promotable";

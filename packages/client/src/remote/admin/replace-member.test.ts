@@ -10,7 +10,8 @@ const member = (id: number, status: MemberInfo["status"] = "active") =>
 let members: MemberInfo[];
 let version: number;
 let done: string[];
-let silences: number[];
+/** One for each status call. `undefined` means that the node has stepped down. */
+let silences: (number | undefined)[];
 let refusals: Record<string, EngineError>;
 
 function change(name: string, options: ChangeOptions | undefined): { version: number } {
@@ -36,8 +37,9 @@ const admin = {
   clock,
   members: async () => ({ version, leaderId: 1 as NodeId, members }),
   leaderStatus: async () => {
-    const silentMs = silences.shift()!;
-    return { nodeId: 1, peers: [{ id: 2, matchIndex: 0, silentMs }] } as never;
+    const silentMs = silences.shift();
+    if (silentMs === undefined) return { nodeId: 1, role: "follower", peers: [] } as never;
+    return { nodeId: 1, role: "leader", peers: [{ id: 2, matchIndex: 0, silentMs }] } as never;
   },
   addMember: async ({ id, address, status }: NewMember, options?: ChangeOptions) =>
     change(`add ${id} ${address} ${status}`, options),
@@ -79,6 +81,12 @@ describe("replaceMember", () => {
     expect(done).toHaveLength(2);
     await replace(2, { force: true });
     expect(done).toHaveLength(4);
+  });
+
+  it("keeps a running member if the leader steps down during the check", async () => {
+    silences = [10, undefined];
+    await expect(replace(2)).rejects.toMatchObject({ code: "NOT_LEADER", outcome: "rejected" });
+    expect(done).toEqual([]);
   });
 
   it("can be retried after failing between the removal and the addition", async () => {

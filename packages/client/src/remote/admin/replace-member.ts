@@ -93,8 +93,15 @@ async function refuseRunning(
   call: () => CallOptions,
 ): Promise<void> {
   const silence = async (): Promise<number> => {
-    const { nodeId, peers } = await admin.leaderStatus(call());
+    const { nodeId, role, peers } = await admin.leaderStatus(call());
     if (nodeId === id) return 0;
+    // A former leader lists no peers, which says nothing about the member.
+    if (role !== "leader") {
+      throw new EngineError(
+        "NOT_LEADER",
+        `node ${nodeId} is no longer the leader, so it cannot tell whether node ${id} is running; try again`,
+      );
+    }
     return peers.find((peer) => peer.id === id)?.silentMs ?? Number.POSITIVE_INFINITY;
   };
   const heardMs = await silence();
