@@ -121,13 +121,15 @@ describe("the all-in-one package", () => {
         let count = from;
         for await (const { events } of watch) if ((count += events.length) >= to) break;
         await client.put("after", "");
-        return heap();
       };
-      const before = await add(0, 100);
+      await add(0, 100);
+      const before = heap();
+      // In batches: without a compiler, on a busy machine, the writes of one burst would time out.
+      for (let from = 100; from < 3_100; from += 100) await add(from, from + 100);
       // The heap's size varies by about 200 KB between runs, which this many schedules outweigh.
-      say(((await add(100, 3_100)) - before) / 3_000);`);
+      say((heap() - before) / 3_000);`);
     expect(await next()).toBeLessThan(5_000);
-  }, 240_000);
+  }, 120_000);
 
   it("serves the console from its own entry", async () => {
     const { next } = start(`

@@ -13,7 +13,7 @@ const settings = `export default {
     include: ["examples/**/*.test.ts"],
     pool: "forks",
     server: { deps: { external: [/\\.cjs$/] } },
-    testTimeout: 60_000,
+    testTimeout: 120_000,
     expect: { poll: { timeout: 15_000 } },
   },
 };
