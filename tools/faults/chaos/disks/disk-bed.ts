@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -99,13 +99,21 @@ export class DiskBed implements AsyncDisposable {
     return connect(nodes.map((node) => this.address(node)));
   }
 
-  /** Makes a node's system calls fail or stall. Resolves once the fault is active. */
-  tamper(node: Host, calls: string, fault: string): Promise<Tampering> {
+  /**
+   * Makes a node's system calls fail or stall. Resolves once the fault is active.
+   *
+   * @param file limits the fault to this path within the data directory
+   */
+  tamper(node: Host, calls: string, fault: string, file?: string): Promise<Tampering> {
     const running = this.cluster.process(node);
     if (running === undefined) throw new Error(`node ${node} is not running`);
     this.#tamperings += 1;
     const logFile = join(this.folder, `strace-${this.#tamperings}`);
-    return Tampering.begin({ pid: running.pid, calls, fault, logFile });
+    // A node reaches its directory through one of its descriptors, and strace compares paths as text.
+    const pinned = readdirSync(`/proc/${running.pid}/fd`).map((fd) => `/proc/self/fd/${fd}`);
+    const folders = [realpathSync(this.cluster.dataDir(node)), ...pinned];
+    const paths = file === undefined ? [] : folders.map((folder) => join(folder, file));
+    return Tampering.begin({ pid: running.pid, calls, fault, paths, logFile });
   }
 
   /** Queries health as a probe would, with a one-second timeout. */

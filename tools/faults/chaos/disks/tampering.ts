@@ -12,6 +12,8 @@ export interface TamperingOptions {
   readonly calls: string;
   /** The fault in `strace -e inject` syntax, such as `error=EIO:when=1`. */
   readonly fault: string;
+  /** Limits the fault to calls on these files. Empty means all files. */
+  readonly paths: readonly string[];
   /** Where strace logs the affected calls. */
   readonly logFile: string;
 }
@@ -38,9 +40,10 @@ export class Tampering implements AsyncDisposable {
     return begun;
   }
 
-  private constructor({ pid, calls, fault, logFile }: TamperingOptions) {
+  private constructor({ pid, calls, fault, paths, logFile }: TamperingOptions) {
     this.#logFile = logFile;
     const only = ["-e", `trace=${calls}`, "-e", `inject=${calls}:${fault}`];
+    for (const path of paths) only.push("-P", path);
     const args = ["-f", "-p", String(pid), "-o", logFile, ...only];
     this.#strace = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
     this.#strace.stderr?.on("data", (text) => {
