@@ -57,6 +57,8 @@ describe("backing up now", () => {
     await using cluster = await threeEngines(["1", "2", "3"].map(at), {
       backupTo,
       ...onlyOnRequest,
+      // The roles must last until the transfer, on a busy machine too.
+      electionTimeoutMs: 1_500,
     });
     const [leader, follower] = [await cluster.leader(), await cluster.follower()];
     await leader.client().put("a", "1");

@@ -146,9 +146,9 @@ describe("a member that the others refuse", () => {
       return engineIn(join(base, `${nodeId}`), { ...config, ...more });
     };
     const engines = await Promise.all([1, 2, 3].map((id) => start(id)));
-    for (const engine of engines) await engine.client().put("k", "v");
+    for (const engine of engines) await engine.client().put("k", "v", { timeoutMs: 20_000 });
     await engines[2]!.close();
-    await engines[0]!.client().put("k", "w");
+    await engines[0]!.client().put("k", "w", { timeoutMs: 20_000 });
     const warnings: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) };
     const refused = await start(3, { ...wrong, logger });

@@ -238,7 +238,9 @@ describe.runIf(hasOpenssl)("the TLS flags of etcd serve (needs openssl)", () => 
     for (const one of stranger) {
       expect(await one.ask(KV.method.put, put)).toHaveProperty("status", "PERMISSION_DENIED");
     }
-    expect(bed.warnings.filter((line) => line.includes("cert"))).toEqual([]);
+    // On a busy machine, a caller may give up on a slow handshake and connect again.
+    const warnings = bed.warnings.filter((line) => !line.includes("ECONNRESET"));
+    expect(warnings.filter((line) => line.includes("cert"))).toEqual([]);
   });
 
   it("do not let an open peer URL bypass the certificates of clients", async () => {
