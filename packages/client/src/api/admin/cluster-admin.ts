@@ -247,7 +247,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * becomes a voter once it has caught up. Retry the call if it fails.
    *
    * @throws EngineError `INVALID_REQUEST` if the member is running, `QUORUM_AT_RISK` if a majority
-   *   of the other voters is not reachable, `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`, or
+   *   of the other voters is not reachable, `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`,
+   *   `NOT_LEADER` if the leader changed before the removal, or
    *   `OUTCOME_UNKNOWN` if the member was removed but may not have been added back
    */
   replaceMember(id: number, options?: ReplaceOptions): Promise<MembersChanged>;
