@@ -196,7 +196,8 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     ]);
     await link("member").focus();
     await page.keyboard.press("Enter");
-    await sees("It is delayed until");
+    // The row in the list has the same text.
+    await page.locator(".banner").getByText("It is delayed until").waitFor();
     await page.keyboard.press("Tab");
     expect(await page.evaluate("document.activeElement.closest('main') !== null")).toBe(true);
   });
