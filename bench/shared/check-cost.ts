@@ -33,7 +33,8 @@ export async function measureCheckCost(
   };
   const [checked, unchecked]: [number[], number[]] = [[], []];
   const untilMs = performance.now() + durationMs;
-  while (performance.now() < untilMs) {
+  // One slow put can take all the time of a quick run.
+  while (performance.now() < untilMs || checked.length === 0 || unchecked.length === 0) {
     if (Math.random() < 0.5) unchecked.push(await timePut(skip));
     else checked.push(await timePut(checkQuickly));
   }
