@@ -57,7 +57,7 @@ function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange"
  * Checks one branch. Changes with the same `owner` belong to one nested transaction, whose branches
  * are checked separately.
  */
-function checkBranch(branch: Branch, all: readonly Change[]): void {
+function checkBranch(branch: Branch, all: Change[]): void {
   for (let at = 1; at < branch.length; at++) {
     const first = branch[at - 1]!;
     for (let index = first; index < branch[at]!; index++) all[index]!.owner = first;
@@ -66,6 +66,8 @@ function checkBranch(branch: Branch, all: readonly Change[]): void {
   const changes = all
     .slice(branch[0], branch.at(-1))
     .sort((a, b) => a.rank - b.rank || Number(a.isPut) - Number(b.isPut));
+  // Inner branches are checked first. Leaving them sorted lets each outer sort merge in linear time.
+  for (let at = 0; at < changes.length; at++) all[branch[0]! + at] = changes[at]!;
   // Track the furthest range end so far, the operation it belongs to, and the furthest range end
   // among all other operations.
   let reach = 0;
