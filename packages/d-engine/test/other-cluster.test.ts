@@ -6,6 +6,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { base64, consoleCall } from "./console-call.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
+const deadlineExceeded = 4;
+
 /** Returns what a member's console first learns about member 1. */
 async function firstPollOf(address: string | undefined): Promise<unknown> {
   const headers = { "content-type": "application/json", "x-d-engine-console": "1" };
@@ -86,7 +88,11 @@ describe("an address that now belongs to another cluster", () => {
       ...calls.map((call) => expect(call).rejects.toThrow()),
     ]);
     expect(byConsole.status).toBeGreaterThan(500);
-    expect(byEtcd).toMatchObject({ details: "etcdserver: no leader" });
+    // The member retries until the deadline, which can fall between two attempts or during one.
+    expect(byEtcd).toBeOneOf([
+      expect.objectContaining({ details: "etcdserver: no leader" }),
+      expect.objectContaining({ code: deadlineExceeded }),
+    ]);
     expect(polled).toMatchObject({ id: 1, role: null });
     expect(await theirs.client().get("k")).toBeUndefined();
     expect((await theirs.auth.describe()).roles.map(({ name }) => name)).not.toContain("ours");
