@@ -137,7 +137,7 @@ export class ClientSession extends BackendClient implements EngineClient {
           clock,
           deadlineMs,
           extraMs,
-          firstDueMs: extraMs && firstDueMs,
+          firstDueMs,
           signal,
           over,
         });

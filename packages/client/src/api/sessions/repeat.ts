@@ -14,12 +14,12 @@ export interface RepeatOptions {
   readonly signal: AbortSignal | undefined;
   /** Stops further retries when aborted. */
   readonly over?: AbortSignal;
-  /** Returns how far the deadline has been pushed back so far. */
-  readonly extraMs?: (() => number) | undefined;
   /**
-   * When the first attempt times out. If this is set, the deadline is also pushed back whenever a timer
-   * fires late, because the response may have been waiting while this process was blocked.
+   * Returns how far the deadline has been pushed back so far. If this is set, a timer that fires late
+   * also pushes it back, because the response may have been waiting while this process was blocked.
    */
+  readonly extraMs?: (() => number) | undefined;
+  /** When the first attempt times out, if the caller has already started it. */
   readonly firstDueMs?: number | undefined;
 }
 
@@ -63,7 +63,7 @@ export async function repeat<T>(
 ): Promise<T> {
   let blockedMs = 0;
   const noteLateness = (dueMs: number): void => {
-    if (firstDueMs !== undefined) blockedMs += Math.max(0, clock.nowMs() - dueMs);
+    if (extraMs !== undefined) blockedMs += Math.max(0, clock.nowMs() - dueMs);
   };
   const leftMs = (): number => deadlineMs + blockedMs + (extraMs?.() ?? 0) - clock.nowMs();
   let inDoubt = false;
