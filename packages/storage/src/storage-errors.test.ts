@@ -26,3 +26,8 @@ it.each([
     expect(message.includes("disk")).toBe(blamesDisk);
   },
 );
+
+it("does not claim that a disk error stops the node", () => {
+  const error = Object.assign(new Error("EIO"), { code: "EIO" });
+  expect(storageError("writing", "/data/1.pages", error).message).not.toContain("stops");
+});

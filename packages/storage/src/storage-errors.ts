@@ -15,7 +15,8 @@ export function isMissing(error: unknown): boolean {
   return errno === "ENOENT" || errno === "ENOTDIR";
 }
 
-const unreliable = "the node stops because the disk cannot be trusted";
+/** Says nothing about stopping, because a node outlasts some failures, such as a checkpoint's. */
+const unreliable = "the disk cannot be trusted: check the system log for its errors";
 const diskFullAdvice = "the disk is full: free some space";
 
 /**

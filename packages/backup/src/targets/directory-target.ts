@@ -123,7 +123,7 @@ async function naming<T>(doing: string, path: string, operation: () => Promise<T
   }
 }
 
-/** The storage's own messages give advice for a data directory, and say that the node stops. */
+/** The storage's own messages give advice for a data directory. */
 function failure(doing: string, path: string, cause: unknown): EngineError {
   const { code } = storageError(doing, path, cause) as EngineError;
   const message = `${doing} ${path} failed: ${errnoOf(cause) ?? cause}`;

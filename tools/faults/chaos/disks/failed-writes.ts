@@ -33,7 +33,7 @@ async function failsOnce(nodes: 1 | 3, calls: string, file?: string): Promise<st
     () => `the node exited with ${exit.signal ?? exit.status}, expected code 1`,
   );
   const last = process.output.split("\n").at(-1) ?? "";
-  demand(/"code":"STORAGE_IO_ERROR".* failed: EIO; the node stops/.test(last), () => {
+  demand(/"code":"STORAGE_IO_ERROR".* failed: EIO; the disk cannot be trusted/.test(last), () => {
     return `the node's last line does not give the reason: ${last}`;
   });
   if (nodes === 3) await moreWrites("on the remaining nodes");
