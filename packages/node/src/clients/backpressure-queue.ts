@@ -24,6 +24,8 @@ export interface BackpressureQueueSetup {
   readonly timeoutMs: number;
   /** Returns a time before which that timeout does not begin to count. */
   readonly pausedUntilMs?: (() => number) | undefined;
+  /** How often `pausedUntilMs` may restart the timeout of one call. @defaultValue no limit */
+  readonly restartsMax?: number | undefined;
   /** Maximum delay between two checks for free capacity. */
   readonly retryAfterMs: number;
   /** Limits on queued calls and their bytes. Further calls bypass the queue. */
@@ -45,7 +47,7 @@ const sampleEveryCalls = 1_024;
 interface Call {
   readonly bytes: number;
   deadlineMs: number;
-  readonly hasOwnTimeout: boolean;
+  restartsLeft: number;
   readonly signal: CancelSignal | undefined;
   readonly attempt: (timeoutMs: number) => Promise<unknown>;
   readonly resolve: (value: unknown) => void;
@@ -106,13 +108,14 @@ export class BackpressureQueue {
       return attempt(options);
     }
     const deadlineMs = this.#setup.clock.nowMs() + (options?.timeoutMs ?? this.#setup.timeoutMs);
+    const isDefaultTimeout = options?.timeoutMs === undefined;
     return new Promise<T>((resolve, reject) => {
       const call: Call = {
         bytes,
         deadlineMs,
-        hasOwnTimeout: options?.timeoutMs !== undefined,
+        restartsLeft: isDefaultTimeout ? (this.#setup.restartsMax ?? Number.POSITIVE_INFINITY) : 0,
         signal: options?.signal,
-        attempt: (timeoutMs) => attempt({ ...options, timeoutMs } as Options),
+        attempt: (timeoutMs) => attempt({ ...(options as Options), timeoutMs, isDefaultTimeout }),
         resolve: resolve as (value: unknown) => void,
         reject,
       };
@@ -231,7 +234,10 @@ export class BackpressureQueue {
     const due: WaitingCall[] = [];
     for (const call of this.#calls) {
       if (call.isOver) continue;
-      if (!call.hasOwnTimeout) call.deadlineMs = Math.max(call.deadlineMs, resumedMs + timeoutMs);
+      if (call.restartsLeft > 0 && resumedMs + timeoutMs > call.deadlineMs) {
+        call.restartsLeft -= 1;
+        call.deadlineMs = resumedMs + timeoutMs;
+      }
       if (call.deadlineMs <= nowMs) due.push(call);
       else this.#earliestMs = Math.min(this.#earliestMs, call.deadlineMs);
     }

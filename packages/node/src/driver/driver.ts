@@ -73,6 +73,8 @@ export class Driver<Result> {
   readonly reservations: ReservedIds;
   /** @internal */
   readonly alarms: AlarmState;
+  /** Returns when the latest block of the event loop ended (rule: blocked-calls). @internal */
+  readonly blockEndedMs: () => number;
   readonly electionTimeoutMs: number;
   /** See `DriverSetup.skipsMaintenance`. */
   readonly skipsMaintenance: boolean;
@@ -132,6 +134,7 @@ export class Driver<Result> {
     this.reservations = setup.reservations ?? NO_RESERVED_IDS;
     this.electionTimeoutMs = setup.raftOptions.electionTimeoutMs;
     this.alarms = setup.alarms ?? NO_ALARMS;
+    this.blockEndedMs = parts.requests.blocks.endedMs;
     this.#log = storage.log;
     this.#parts = parts;
     this.#requests = parts.requests;

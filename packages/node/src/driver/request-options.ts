@@ -6,6 +6,8 @@ export interface DeadlineOptions {
   readonly signal?: CancelSignal | undefined;
   /** Timeout in milliseconds. */
   readonly timeoutMs?: number | undefined;
+  /** Whether `timeoutMs` is what is left of the default timeout (rule: blocked-calls). @internal */
+  readonly isDefaultTimeout?: boolean | undefined;
 }
 
 export interface MembershipChangeOptions extends DeadlineOptions {

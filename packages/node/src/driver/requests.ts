@@ -1,4 +1,4 @@
-import type { CancelSignal, ClockWatch } from "@d-engine/core";
+import type { ClockWatch } from "@d-engine/core";
 import {
   assertNever,
   type Clock,
@@ -16,6 +16,7 @@ import {
   type RequestId,
   type StateMachine,
 } from "@d-engine/core";
+import { BlockWatch, restartsOf } from "./block-watch.js";
 import {
   diskFull,
   notServing,
@@ -77,6 +78,7 @@ export interface ProposalOptions extends DeadlineOptions {
  * for longer (`BatchLinger`), up to two ticks.
  */
 export class Requests<Result> {
+  readonly blocks: BlockWatch;
   readonly #setup: RequestsSetup<Result>;
   readonly #admission: AdmissionControl;
   readonly #proposals: ProposalQueue<Result>;
@@ -117,6 +119,14 @@ export class Requests<Result> {
       ...setup,
       notServing: setup.dataRefusal,
       gathered: () => this.#scheduleReads(),
+    });
+    this.blocks = new BlockWatch({
+      clock,
+      isAlone: () => setup.node.leadsAlone,
+      onBlock: (endedMs) => {
+        for (const waiter of [...this.#proposals.waiters(), ...this.#reads.waiters()])
+          waiter.restart(endedMs + setup.options.requestTimeoutMs);
+      },
     });
   }
 
@@ -204,7 +214,7 @@ export class Requests<Result> {
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#enqueue(command, finish, timeoutMs, options?.signal);
+    return this.#enqueue(command, finish, timeoutMs, options);
   }
 
   /**
@@ -250,8 +260,10 @@ export class Requests<Result> {
     const { post, clock } = this.#setup;
     this.#linger.end();
     this.#hold.end();
+    const nowMs = clock.nowMs();
+    this.blocks.awake(nowMs);
     // Do not propose writes that timed out during an event-loop stall.
-    this.#proposals.expireQueued(clock.nowMs());
+    this.#proposals.expireQueued(nowMs);
     while (this.#proposals.hasQueued) {
       const requestId = this.issueId();
       const commands = this.#proposals.take(requestId);
@@ -315,6 +327,7 @@ export class Requests<Result> {
   tick(): void {
     this.#linger.tick();
     const nowMs = this.#setup.clock.nowMs();
+    this.blocks.awake(nowMs);
     this.#proposals.expire(nowMs);
     this.#reads.expire(nowMs);
     this.#changes.expire(nowMs);
@@ -350,12 +363,13 @@ export class Requests<Result> {
     command: Uint8Array,
     finish: (result: Result) => T,
     timeoutMs: number,
-    signal: CancelSignal | undefined,
+    options: DeadlineOptions | undefined,
   ): Promise<T> {
     const { counters, clock } = this.#setup;
     counters.proposals += 1;
     const nowMs = clock.nowMs();
-    const waiter = this.#proposals.add(command, nowMs + timeoutMs, finish, signal, nowMs);
+    const waiter = this.#proposals.add(command, nowMs + timeoutMs, finish, options?.signal, nowMs);
+    waiter.restartsLeft = restartsOf(options);
     this.flushSoon();
     return waiter.promise as Promise<T>;
   }

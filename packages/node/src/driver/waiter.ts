@@ -15,7 +15,9 @@ export class Gauge {
 export class Waiter<In> {
   readonly promise: Promise<unknown>;
   /** The call's deadline on the driver's clock. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** How often `restart` still has an effect. */
+  restartsLeft = 0;
   readonly #gauge: Gauge;
   readonly #bytes: number;
   readonly #finish: (input: In) => unknown;
@@ -48,6 +50,13 @@ export class Waiter<In> {
 
   get open(): boolean {
     return this.#open;
+  }
+
+  /** Moves the deadline back to `deadlineMs` after a block (rule: blocked-calls). */
+  restart(deadlineMs: number): void {
+    if (this.restartsLeft === 0) return;
+    this.restartsLeft -= 1;
+    this.deadlineMs = deadlineMs;
   }
 
   complete(input: In): void {

@@ -1,4 +1,4 @@
-import { type CancelSignal, EngineError } from "@d-engine/core";
+import { EngineError } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import {
   type KeyRange,
@@ -9,9 +9,9 @@ import {
 } from "@d-engine/kv";
 import { PlainLock } from "@d-engine/kv/internal";
 import type { Driver } from "../driver/driver.js";
+import type { CallDeadline } from "./call-deadline.js";
 import type { Ranges } from "./expiry-gate.js";
 import type { WriteRequestOptions } from "./local-node.js";
-import { settledWithin } from "./settled-within.js";
 
 /** The keys of `withLock`. They are never reused, so a release can be repeated. */
 const lockPrefix = "_coordination/lock/";
@@ -93,16 +93,11 @@ export class EarlyReleases {
   /**
    * Sends `releases` to the log, and resolves once they have settled.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`
+   * @throws EngineError `CLUSTER_UNAVAILABLE` at the deadline
    */
-  async settled(
-    releases: readonly Promise<unknown>[],
-    timeoutMs: number,
-    signal: CancelSignal | undefined,
-  ): Promise<void> {
+  async settled(releases: readonly Promise<unknown>[], deadline: CallDeadline): Promise<void> {
     this.#driver.flushSoon();
-    const { clock } = this.#driver.time;
-    if (!(await settledWithin(clock, releases, timeoutMs, signal))) throw notWritten();
+    if (!(await deadline.settles(releases))) throw notWritten();
   }
 }
 

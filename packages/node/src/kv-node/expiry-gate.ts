@@ -1,9 +1,10 @@
-import { backoffMs, type CancelSignal, EngineError, sleep } from "@d-engine/core";
+import { backoffMs, EngineError, sleep } from "@d-engine/core";
 import type { KeyRange, KvStateMachine, WriteOutcome } from "@d-engine/kv";
 import { KeyRanges, type Overdue, type OverdueQuery } from "@d-engine/kv/internal";
 import type { Driver } from "../driver/driver.js";
+import type { DeadlineOptions } from "../driver/request-options.js";
+import { CallDeadline } from "./call-deadline.js";
 import type { WriteRequestOptions } from "./local-node.js";
-import { settledWithin } from "./settled-within.js";
 import type { UrgentExpiry } from "./urgent-expiry.js";
 
 export interface ExpiryGateSetup {
@@ -16,11 +17,6 @@ export interface ExpiryGateSetup {
 
 /** Computed only if some key is overdue, which is rare. */
 export type Ranges = () => Iterable<KeyRange>;
-
-interface Wait {
-  readonly deadlineMs: number;
-  readonly signal: CancelSignal | undefined;
-}
 
 interface HeldWrite {
   readonly ranges: KeyRanges;
@@ -71,15 +67,19 @@ export class ExpiryGate {
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE` at the deadline, `RATE_LIMITED` if too many wait
    */
-  async removed(ranges: Ranges, queries: readonly OverdueQuery[], wait: Wait): Promise<void> {
+  async removed(
+    ranges: Ranges,
+    queries: readonly OverdueQuery[],
+    wait: CallDeadline,
+  ): Promise<void> {
     const { driver } = this.#setup;
     for (const query of queries) {
       if (this.#waitingReads >= waitingMax.reads) {
         if (query.wallClock) throw this.#tooManyWait();
         return;
       }
-      const halfMs = (driver.time.clock.nowMs() + wait.deadlineMs) / 2;
-      const limited = query.wallClock ? wait : { ...wait, deadlineMs: halfMs };
+      const half = { timeoutMs: wait.leftMs / 2, signal: wait.signal };
+      const limited = query.wallClock ? wait : new CallDeadline(driver, half);
       driver.counters.expiryWaits += 1;
       this.#waitingReads += 1;
       try {
@@ -117,22 +117,20 @@ export class ExpiryGate {
   hold<T>(
     command: Uint8Array,
     options: WriteRequestOptions | undefined,
-    propose: (timeoutMs: number) => Promise<T>,
+    propose: (rest: DeadlineOptions) => Promise<T>,
   ): Promise<T> {
     const { store, driver } = this.#setup;
-    const { clock } = driver.time;
     if (this.#held.size >= waitingMax.writes || this.#heldBytes >= waitingMax.writeBytes)
       throw this.#tooManyWait();
-    const timeoutMs = options?.timeoutMs ?? driver.options.requestTimeoutMs;
-    const wait = { deadlineMs: clock.nowMs() + timeoutMs, signal: options?.signal };
+    const wait = new CallDeadline(driver, options);
     const query = this.#now(true);
     const exact = [...store.rangesOf(command)];
     const ranges = new KeyRanges(exact);
     const release = async (earlier: readonly Promise<unknown>[]) => {
       try {
-        const isNext = await settledWithin(clock, earlier, timeoutMs, wait.signal);
+        const isNext = await wait.settles(earlier);
         if (!isNext || !(await this.#clear(() => exact, query, wait))) throw this.#backlogError();
-        return { outcome: propose(Math.max(1, wait.deadlineMs - clock.nowMs())) };
+        return { outcome: propose(wait.rest) };
       } finally {
         this.#held.delete(write);
         this.#heldBytes -= command.length;
@@ -157,7 +155,7 @@ export class ExpiryGate {
   }
 
   /** Removes the overdue keys of `ranges` in steps. Resolves with false at the deadline. */
-  async #clear(ranges: Ranges, query: OverdueQuery, wait: Wait): Promise<boolean> {
+  async #clear(ranges: Ranges, query: OverdueQuery, wait: CallDeadline): Promise<boolean> {
     const { store, driver, urgent } = this.#setup;
     const { clock } = driver.time;
     let awaited: number | undefined;
@@ -172,7 +170,7 @@ export class ExpiryGate {
       if (first === undefined || first !== awaited) polls = 0;
       awaited = first;
       const delayMs = backoffMs(poll, polls);
-      if (!(clock.nowMs() + delayMs < wait.deadlineMs)) return false;
+      if (!(delayMs < wait.leftMs)) return false;
       await sleep(clock, delayMs, { signal: wait.signal });
     }
   }

@@ -36,6 +36,7 @@ import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { AnswerBytes } from "./answer-bytes.js";
+import { CallDeadline } from "./call-deadline.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { EarlyReleases } from "./early-releases.js";
 import { ExpiryGate, type Ranges } from "./expiry-gate.js";
@@ -401,8 +402,8 @@ export class KvNode implements LocalNode {
     finish: (outcome: WriteOutcome) => T,
     options: WriteRequestOptions | undefined,
   ): Promise<T> {
-    return this.#expiry.hold(command, options, (timeoutMs) =>
-      this.#write(command, finish, { ...options, timeoutMs }, false),
+    return this.#expiry.hold(command, options, (rest) =>
+      this.#write(command, finish, { ...options, ...rest }, false),
     );
   }
 
@@ -459,7 +460,12 @@ export class KvNode implements LocalNode {
       this.#throwRefusal(outcome);
       return finishApplied(finish, outcome);
     };
-    const bounds = { timeoutMs: options?.timeoutMs, signal: options?.signal, admission };
+    const bounds = {
+      timeoutMs: options?.timeoutMs,
+      isDefaultTimeout: options?.isDefaultTimeout,
+      signal: options?.signal,
+      admission,
+    };
     return this.driver.propose(proposal.command, finishAdmitted, bounds);
   }
 
@@ -528,17 +534,14 @@ export class KvNode implements LocalNode {
     const { store, driver } = this;
     const hasReleases = this.#releases.pending.size > 0;
     if (ranges === undefined || !(hasReleases || this.#expiry.isActive)) return serve(store);
-    const { clock } = driver.time;
     const overdue = this.#expiry.overdueIn(ranges, this.isEventual(options));
     const releases = hasReleases ? this.#releases.within(ranges) : [];
     if (releases.length === 0 && overdue.length === 0) return serve(store);
-    const waitMs = options?.timeoutMs ?? driver.options.requestTimeoutMs;
-    const deadlineMs = clock.nowMs() + waitMs;
+    const deadline = new CallDeadline(driver, options);
     const readLater = async (): Promise<T> => {
-      if (releases.length > 0) await this.#releases.settled(releases, waitMs, options?.signal);
-      await this.#expiry.removed(ranges, overdue, { deadlineMs, signal: options?.signal });
-      const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
-      return await driver.readInTurn(() => serve(store), { ...options, timeoutMs });
+      if (releases.length > 0) await this.#releases.settled(releases, deadline);
+      await this.#expiry.removed(ranges, overdue, deadline);
+      return await driver.readInTurn(() => serve(store), { ...options, ...deadline.rest });
     };
     // The driver may discard this result, so nothing starts until the read's promise adopts it.
     // biome-ignore lint/suspicious/noThenProperty: a deliberately lazy promise

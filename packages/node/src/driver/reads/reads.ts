@@ -1,6 +1,5 @@
 import type { Consistency } from "@d-engine/client";
 import {
-  type CancelSignal,
   type Clock,
   type ClockWatch,
   EngineError,
@@ -9,11 +8,12 @@ import {
   type RaftNode,
   type RequestId,
 } from "@d-engine/core";
+import { restartsOf } from "../block-watch.js";
 import { rateLimited } from "../driver-errors.js";
 import type { Latencies } from "../metrics/latencies.js";
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverOptions } from "../options.js";
-import type { DriverReadOptions } from "../request-options.js";
+import type { DeadlineOptions, DriverReadOptions } from "../request-options.js";
 import { TurnBudget } from "../turn-budget.js";
 import { Gauge } from "../waiter.js";
 import { LongRead, PendingRead } from "./pending-read.js";
@@ -47,7 +47,7 @@ export interface ReadsSetup {
 
 interface ReadCall {
   readonly deadlineMs: number;
-  readonly signal: CancelSignal | undefined;
+  readonly options: DeadlineOptions | undefined;
 }
 
 /** Longest time that reads may block the event loop. */
@@ -106,19 +106,18 @@ export class Reads {
     const consistency = consistencyOf(options?.consistency, this.#setup.options);
     const refusal = notServing();
     if (refusal !== undefined) throw refusal;
-    const signal = options?.signal;
     if (consistency !== "linearizable") {
       if (deferrable && (this.#scheduler.isBusy || this.#budget.isSpent())) {
-        return this.#wait(consistency, serve, this.#callWithin(timeoutMs, signal));
+        return this.#wait(consistency, serve, this.#callWithin(timeoutMs, options));
       }
-      const answer = this.#answer(consistency, serve, timeoutMs, signal);
+      const answer = this.#answer(consistency, serve, timeoutMs, options);
       if (answer !== undefined) return answer;
       this.#leaseFellBack();
     } else if (this.#needsNoIndex()) {
-      return this.#answerAlone(serve, timeoutMs, signal);
+      return this.#answerAlone(serve, timeoutMs, options);
     }
     this.#checkCapacity();
-    return this.#addToBatch(serve, this.#callWithin(timeoutMs, signal));
+    return this.#addToBatch(serve, this.#callWithin(timeoutMs, options));
   }
 
   /** See `Driver.readAtOnce`. */
@@ -154,8 +153,13 @@ export class Reads {
 
   /** Returns the promises of all pending reads. */
   promises(): Promise<unknown>[] {
-    const waiters = [...this.#queue.waiters(), ...this.#scheduler.waiters()];
-    return waiters.filter((waiter) => waiter.open).map((waiter) => waiter.promise);
+    return this.waiters().map((waiter) => waiter.promise);
+  }
+
+  /** Returns each pending read once. */
+  waiters(): PendingRead[] {
+    const waiters = new Set([...this.#queue.waiters(), ...this.#scheduler.waiters()]);
+    return [...waiters].filter((waiter) => waiter.open);
   }
 
   failAll(error: Error): void {
@@ -173,7 +177,7 @@ export class Reads {
     level: LocalLevel,
     serve: Serve<T>,
     timeoutMs: number,
-    signal: CancelSignal | undefined,
+    options: ReadCall["options"],
   ): Promise<T> | undefined {
     const { counters } = this.#setup;
     const value = serve();
@@ -183,7 +187,7 @@ export class Reads {
       if (!this.#leaseHolds()) return undefined;
       counters.readsLease += 1;
     }
-    return this.#finish(value, timeoutMs, signal);
+    return this.#finish(value, timeoutMs, options);
   }
 
   /**
@@ -196,16 +200,16 @@ export class Reads {
     return isSoleVoter && this.gauge.count === 0 && !this.#budget.isSpent();
   }
 
-  #answerAlone<T>(serve: Serve<T>, timeoutMs: number, signal: ReadCall["signal"]): Promise<T> {
+  #answerAlone<T>(serve: Serve<T>, timeoutMs: number, options: ReadCall["options"]): Promise<T> {
     const { counters, latencies } = this.#setup;
     counters.readsLinearizable += 1;
     latencies.read.observe(0);
-    return this.#finish(serve(), timeoutMs, signal);
+    return this.#finish(serve(), timeoutMs, options);
   }
 
-  #finish<T>(value: T | LongRead<T>, timeoutMs: number, signal: ReadCall["signal"]): Promise<T> {
+  #finish<T>(value: T | LongRead<T>, timeoutMs: number, options: ReadCall["options"]): Promise<T> {
     if (!(value instanceof LongRead)) return this.#yielder.answer(value);
-    return this.#join(() => value, this.#callWithin(timeoutMs, signal));
+    return this.#join(() => value, this.#callWithin(timeoutMs, options));
   }
 
   /** Queues a local read. Without a valid lease, a lease read becomes a linearizable read. */
@@ -234,9 +238,10 @@ export class Reads {
     return node.leaseHolds(nowMs) && !clocks.havePartedAt(nowMs);
   }
 
-  #join<T>(serve: () => unknown, { deadlineMs, signal }: ReadCall): Promise<T> {
+  #join<T>(serve: () => unknown, { deadlineMs, options }: ReadCall): Promise<T> {
     this.#checkCapacity();
-    const waiter = new PendingRead(this.gauge, deadlineMs, serve, signal);
+    const waiter = new PendingRead(this.gauge, deadlineMs, serve, options?.signal);
+    waiter.restartsLeft = restartsOf(options);
     this.#scheduler.add(waiter);
     this.#setup.joined();
     this.#scheduler.run();
@@ -244,9 +249,10 @@ export class Reads {
   }
 
   /** Adds the read to the current batch, which waits for a read index from the core. */
-  #addToBatch<T>(serve: Serve<T>, { deadlineMs, signal }: ReadCall): Promise<T> {
+  #addToBatch<T>(serve: Serve<T>, { deadlineMs, options }: ReadCall): Promise<T> {
     this.#setup.counters.readsLinearizable += 1;
-    const waiter = this.#queue.add(serve, deadlineMs, signal);
+    const waiter = this.#queue.add(serve, deadlineMs, options?.signal);
+    waiter.restartsLeft = restartsOf(options);
     this.#setup.gathered();
     this.#setup.joined();
     return waiter.promise as Promise<T>;
@@ -270,8 +276,8 @@ export class Reads {
     counters.leaseFallbacks += 1;
   }
 
-  #callWithin(timeoutMs: number, signal: CancelSignal | undefined): ReadCall {
-    return { deadlineMs: this.#setup.clock.nowMs() + timeoutMs, signal };
+  #callWithin(timeoutMs: number, options: ReadCall["options"]): ReadCall {
+    return { deadlineMs: this.#setup.clock.nowMs() + timeoutMs, options };
   }
 }
 

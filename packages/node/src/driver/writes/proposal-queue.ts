@@ -232,9 +232,14 @@ export class ProposalQueue<Result> {
 
   /** Returns the promises of all pending writes. */
   promises(): Promise<unknown>[] {
+    return this.waiters().map((waiter) => waiter.promise);
+  }
+
+  /** Returns the waiters of all pending writes. */
+  waiters(): Waiter<Result>[] {
     const batches = [...this.#queued, ...this.#asked.values(), ...this.#accepted];
     const waiters = batches.flatMap((batch) => batch.waiters as readonly Waiter<Result>[]);
-    return waiters.filter(isOpen).map((waiter) => waiter.promise);
+    return waiters.filter(isOpen);
   }
 
   /** Fails the writes that have not reached the core, except those that are `NEVER_DROPPED`. */
