@@ -35,9 +35,11 @@ async function handle(api, { blockMs }, signal) {
     // This write is in flight during the block.
     const added = queue(client, "other").add(null);
     await client.get("gives it time to be sent");
+    // This one has not reached the log when the block begins.
+    const put = client.put("k", "v");
     say("blocking");
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs);
-    await added;
+    await Promise.all([added, put]);
     events.emit("unblocked");
   } else await unblocked;
 }

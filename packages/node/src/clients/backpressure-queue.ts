@@ -6,6 +6,7 @@ import {
   isEngineError,
   type Timer,
 } from "@d-engine/core";
+import { BLOCK_MS, restartsOf } from "../driver/block-watch.js";
 import { Fifo } from "../driver/fifo.js";
 import type { ProcessRef } from "./process-ref.js";
 
@@ -24,8 +25,6 @@ export interface BackpressureQueueSetup {
   readonly timeoutMs: number;
   /** Returns a time before which that timeout does not begin to count. */
   readonly pausedUntilMs?: (() => number) | undefined;
-  /** How often `pausedUntilMs` may restart the timeout of one call. @defaultValue no limit */
-  readonly restartsMax?: number | undefined;
   /** Maximum delay between two checks for free capacity. */
   readonly retryAfterMs: number;
   /** Limits on queued calls and their bytes. Further calls bypass the queue. */
@@ -47,6 +46,7 @@ const sampleEveryCalls = 1_024;
 interface Call {
   readonly bytes: number;
   deadlineMs: number;
+  readonly hasOwnTimeout: boolean;
   restartsLeft: number;
   readonly signal: CancelSignal | undefined;
   readonly attempt: (timeoutMs: number) => Promise<unknown>;
@@ -113,7 +113,8 @@ export class BackpressureQueue {
       const call: Call = {
         bytes,
         deadlineMs,
-        restartsLeft: isDefaultTimeout ? (this.#setup.restartsMax ?? Number.POSITIVE_INFINITY) : 0,
+        hasOwnTimeout: !isDefaultTimeout,
+        restartsLeft: restartsOf(options),
         signal: options?.signal,
         attempt: (timeoutMs) => attempt({ ...(options as Options), timeoutMs, isDefaultTimeout }),
         resolve: resolve as (value: unknown) => void,
@@ -212,8 +213,22 @@ export class BackpressureQueue {
   #schedulePoll(): void {
     if (this.#timer !== undefined) return;
     const { clock, retryAfterMs } = this.#setup;
-    this.#timer = clock.setTimer(this.#delayMs, () => this.#poll());
+    const dueMs = clock.nowMs() + this.#delayMs;
+    this.#timer = clock.setTimer(this.#delayMs, () => {
+      if (clock.nowMs() - dueMs >= BLOCK_MS) this.#restartTimeouts();
+      this.#poll();
+    });
     this.#delayMs = Math.min(this.#delayMs * 2, retryAfterMs);
+  }
+
+  /** Called after the event loop was blocked (rule: blocked-calls). */
+  #restartTimeouts(): void {
+    const deadlineMs = this.#setup.clock.nowMs() + this.#setup.timeoutMs;
+    for (const call of this.#calls) {
+      if (call.restartsLeft === 0) continue;
+      call.restartsLeft -= 1;
+      call.deadlineMs = deadlineMs;
+    }
   }
 
   /** Expires overdue calls, then admits as many others as the node has capacity for. */
@@ -234,10 +249,7 @@ export class BackpressureQueue {
     const due: WaitingCall[] = [];
     for (const call of this.#calls) {
       if (call.isOver) continue;
-      if (call.restartsLeft > 0 && resumedMs + timeoutMs > call.deadlineMs) {
-        call.restartsLeft -= 1;
-        call.deadlineMs = resumedMs + timeoutMs;
-      }
+      if (!call.hasOwnTimeout) call.deadlineMs = Math.max(call.deadlineMs, resumedMs + timeoutMs);
       if (call.deadlineMs <= nowMs) due.push(call);
       else this.#earliestMs = Math.min(this.#earliestMs, call.deadlineMs);
     }

@@ -26,7 +26,6 @@ import {
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import type { Clock, NodeId } from "@d-engine/core";
 import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
-import { RESTARTS_MAX } from "../driver/block-watch.js";
 import type { Ranges } from "../kv-node/expiry-gate.js";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
@@ -68,8 +67,6 @@ export class NodeBackend implements Backend {
       rejectedCount: () => counters.rateLimited + counters.logFull,
       appendFailureCount: () => counters.proposalsRefused,
       timeoutMs: options.requestTimeoutMs,
-      pausedUntilMs: node.driver.blockEndedMs,
-      restartsMax: RESTARTS_MAX,
       retryAfterMs: options.retryAfterMs,
       ...QUEUE_LIMITS,
     };

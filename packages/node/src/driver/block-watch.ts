@@ -9,7 +9,7 @@ export interface BlockWatchSetup {
 }
 
 /** Ticks are at most 250 ms apart, so a gap of this length shows that the event loop was blocked. */
-const blockMs = 1_000;
+export const BLOCK_MS = 1_000;
 
 /** A process that keeps blocking must still learn that its calls make no progress. */
 export const RESTARTS_MAX = 10;
@@ -34,7 +34,7 @@ export class BlockWatch {
   awake(nowMs: number): void {
     const gapMs = nowMs - this.#awakeMs;
     this.#awakeMs = nowMs;
-    if (gapMs < blockMs || !this.#setup.isAlone()) return;
+    if (gapMs < BLOCK_MS || !this.#setup.isAlone()) return;
     this.#endedMs = nowMs;
     this.#setup.onBlock(nowMs);
   }

@@ -105,6 +105,8 @@ export class HostSession {
     const { ttlMs } = this.#lifetime;
     const open = () => client.openSession({ ttlMs, timeoutMs: writeTimeoutMs }).catch(notSent);
     const session = await acrossTakeover(open);
+    // A write that is in flight when a handler blocks must still get its result.
+    session.outlastBlocks();
     if (ttlMs === laterSession.ttlMs) onLasting(session);
     return session;
   }
