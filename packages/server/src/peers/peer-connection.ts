@@ -61,7 +61,7 @@ export class PeerConnection {
    * it may hold an entry that was logged under larger limits.
    */
   #largestBytes = 0;
-  /** Time of the oldest write that has had no response. */
+  /** Time of the oldest write or handshake that has had no response. */
   #unansweredSinceMs: number | undefined;
   /** The received byte count at the last check. `#heardMs` is when it last changed. */
   #bytesReceived: number | undefined;
@@ -104,11 +104,9 @@ export class PeerConnection {
   /** Connects eagerly, unless already connected or backing off. */
   prepare(): void {
     if (this.#closed) return;
-    if (this.#stream !== undefined) {
-      this.#checkIdle();
-      return;
-    }
-    if (this.#options.nowMs() >= this.#retryAtMs) this.#open();
+    // An attempt can hang on the old address of a replaced peer, so it times out even if unused.
+    if (this.#isEstablished) this.#checkIdle();
+    else this.#ready();
   }
 
   /** Writes an append request to the stream. Returns false if it was dropped. */
@@ -201,7 +199,7 @@ export class PeerConnection {
   #checkIdle(): void {
     const now = this.#options.nowMs();
     const silentMs = now - this.#lastHeardMs(now);
-    if (!this.#isEstablished || this.#bytesReceived === undefined) return;
+    if (this.#bytesReceived === undefined) return;
     if (this.#unansweredSinceMs !== undefined) return;
     const patienceMs = idleTimeoutFactor * this.#options.silenceMs;
     if (silentMs > patienceMs) this.#fail(`no keepalive for ${patienceMs} ms`);

@@ -336,22 +336,29 @@ describe("PeerTransport", () => {
     connection.close();
   });
 
+  it("replaces an eager connection attempt that hangs, although nothing is sent", () => {
+    let now = 0;
+    const dialed: RecordedChannel[] = [];
+    const connection = new PeerConnection({
+      ...quietPeer,
+      dial: () => dialed[dialed.push(new RecordedChannel()) - 1]!,
+      nowMs: () => now,
+    });
+    for (; now <= 2_000; now += 500) connection.prepare();
+    expect(dialed.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+    dialed[1]!.opened[0]!.call.greeted!(received({}));
+    for (; now <= 20_000; now += 500) connection.prepare();
+    expect([dialed.length, connection.isGreeted]).toEqual([2, true]);
+    connection.close();
+  });
+
   it("times out a silent peer, using a longer timeout on some connection attempts", () => {
     let now = 0;
     const lost: string[] = [];
     const connection = new PeerConnection({
-      dial: () => new RecordedChannel(),
-      headers: () => new End(1).transport.admission.ownHeaders(),
-      refuse: () => undefined,
-      onAppendResponse: () => undefined,
-      onReadIndexResponse: () => undefined,
+      ...quietPeer,
       onLost: (reason) => lost.push(reason),
-      onRefused: () => undefined,
       nowMs: () => now,
-      random: () => 0,
-      queueBytesMax: 1000,
-      silenceMs: 1000,
-      callTimeoutMs: 1000,
     });
     expect(connection.append(new Uint8Array(1))).toBe(true);
     now = 1001;
@@ -368,6 +375,21 @@ describe("PeerTransport", () => {
     connection.close();
   });
 });
+
+/** The options of a connection whose peer never responds by itself. */
+const quietPeer = {
+  dial: () => new RecordedChannel(),
+  headers: () => new End(1).transport.admission.ownHeaders(),
+  refuse: () => undefined,
+  onAppendResponse: () => undefined,
+  onReadIndexResponse: () => undefined,
+  onLost: () => undefined,
+  onRefused: () => undefined,
+  random: () => 0,
+  queueBytesMax: 1000,
+  silenceMs: 1000,
+  callTimeoutMs: 1000,
+};
 
 /** Builds the identity headers of a node that announces `address`. */
 function headersAnnouncing({ transport }: End, address: string) {
