@@ -8,8 +8,8 @@ import { SCALE_ROWS } from "./scale-rows.js";
 import { costOf, ScaleStore } from "./scale-store.js";
 
 const sizes = [2_000, 20_000];
-/** Occasional background work inflates a call's steps, but not on every try. */
-const tries = 3;
+/** Background work can add steps, and concurrent callers can save some, so the median counts. */
+const tries = 9;
 
 /** Runs the rows of `npm run bench -- scale`, checking only machine-independent step counts. */
 describe("the cost of a call as the store grows", () => {
@@ -34,7 +34,7 @@ describe("the cost of a call as the store grows", () => {
       const call = await prepare(store);
       const tried = [await costOf(1, call)];
       while (grows !== "with the keys" && tried.length < tries) tried.push(await costOf(1, call));
-      costs.push(tried.reduce((least, cost) => (cost.steps < least.steps ? cost : least)));
+      costs.push(tried.sort((a, b) => a.steps - b.steps)[Math.floor(tried.length / 2)]!);
     }
     const { stepGrowth } = growthOf({ name, grows, sizes, costs });
     // Guard against uninstrumented work, which would appear to be free.
