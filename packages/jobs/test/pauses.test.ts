@@ -5,7 +5,7 @@ import { acquireLock, transact, tryLock, withLock } from "@d-engine/coordination
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type Job, queue } from "../src/index.js";
 import { gate, testQueue } from "./engine-bed.js";
-import { numbers, type QueueBed, skewedClient, withQueue } from "./queue-bed.js";
+import { forever, numbers, type QueueBed, skewedClient, withQueue } from "./queue-bed.js";
 
 const dayMs = 86_400_000;
 
@@ -186,6 +186,36 @@ describe("a paused job", () => {
       bed.work((job) => Promise.race([job.waitFor("a"), job.waitFor("b")]));
       expect(await bed.jobs.result(id)).toBe("first");
     }),
+  );
+
+  it.for([
+    { rival: "a later signal", sleepMs: 0, skewMs: 0 },
+    { rival: "a later message", sleepMs: 0, skewMs: 0 },
+    { rival: "a signal from a slow clock", sleepMs: 2_000, skewMs: -dayMs },
+    { rival: "a stored signal from a fast clock", sleepMs: 0, skewMs: 5_000 },
+  ])("keeps a sleep ahead of $rival if the worker dies at once", ({ rival, sleepMs, skewMs }) =>
+    withQueue(async (bed) => {
+      const isMessage = rival.includes("message");
+      const sender = queue(skewedClient(bed.cluster, skewMs), "q");
+      const winners: unknown[] = [];
+      const race = async (job: Job<unknown>) => {
+        const late = isMessage ? job.receive("late") : job.waitFor("late");
+        winners.push(await Promise.race([late, job.sleep("limit", sleepMs)]));
+      };
+      const { id } = await bed.jobs.add(null);
+      const send = () => (isMessage ? sender.post(id, "late") : sender.send(id, "late", "late"));
+      if (skewMs > 0) await send();
+      const dying = bed.work(async (job) => {
+        await race(job);
+        await Promise.all([dying.client.close(), forever()]);
+      });
+      await bed.cluster.until(() => winners.length > 0, 10_000);
+      if (skewMs <= 0) await send();
+      await bed.cluster.advance(10_000);
+      bed.work(race);
+      await bed.jobs.result(id, { timeoutMs: 60_000 });
+      expect(winners).toEqual([undefined, undefined]);
+    })(),
   );
 
   it(

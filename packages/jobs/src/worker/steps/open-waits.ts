@@ -237,8 +237,12 @@ export function lastOf(events: Iterable<{ at: number; revision: number }>): Mome
 }
 
 /** Whether another process can still end the wait. */
-function isExternal({ kind, until, end }: Wait): boolean {
-  if (end !== undefined) return false;
+export function isExternal(wait: Wait): boolean {
+  return wait.end === undefined && awaitsOthers(wait);
+}
+
+/** Whether the wait is for something that another process stores. */
+export function awaitsOthers({ kind, until }: Wait): boolean {
   return kind === "signal" || kind === "message" || (kind === "children" && until === NEVER);
 }
 

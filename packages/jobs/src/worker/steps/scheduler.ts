@@ -3,7 +3,7 @@ import { parseEntryKey } from "../../store/journal-entry.js";
 import type { Call } from "./call.js";
 import { cancelOpenCalls, precedesCancellation } from "./cancellation.js";
 import type { HandlerRun } from "./handler-run.js";
-import { type EndedWait, isBlocking } from "./open-waits.js";
+import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.js";
 import { skippedCall } from "./replay-check.js";
 import { asksForOriginal } from "./review-end.js";
 
@@ -80,11 +80,21 @@ export class Scheduler {
 
   #deliver(call: Call): void {
     const run = this.#run;
+    if (!run.journal.isSaved && this.#mayLoseInReplay(call)) return this.#flush();
     const isChecked = run.check !== undefined && run.state === "running" && run.busy.size === 0;
     if (isChecked && call.isFresh && !call.key.startsWith("failure/") && this.#canLeave)
       return run.restart();
     if (!call.entry.isInserted) this.#stopWaiting();
     run.deliver(call);
+  }
+
+  /** Whether the call has reached its deadline beside a wait that another process may end earlier. */
+  #mayLoseInReplay({ isFresh, isKnown, entry }: Call): boolean {
+    const { state, waits } = this.#run;
+    if (state !== "running" || !isFresh || entry.at !== entry.until) return false;
+    // A replay would move a deadline that is not stored, even behind waits that have ended since.
+    const mayWin = isKnown ? isExternal : awaitsOthers;
+    return waits?.all.some((wait) => isBlocking(wait) && mayWin(wait)) === true;
   }
 
   #stopWaiting(): void {
