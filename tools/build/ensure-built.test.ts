@@ -1,4 +1,5 @@
 import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import {
   copyFileSync,
   existsSync,
@@ -11,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 
 // A miniature checkout: the real script, with a fake npm and compiler that log their calls.
 const fakeNpm = `
@@ -96,15 +97,27 @@ describe("ensure-built", () => {
     expect(run().calls).toEqual([install, "tsc -b ."]);
   });
 
-  it("waits for an orphaned install process to finish", () => {
-    // Simulates an orphaned npm that finishes installing shortly.
-    const script = `setTimeout(() => fs.writeFileSync("node_modules/.package-lock.json", "{}"), 700)`;
-    const other = spawn(process.execPath, ["-e", script], { cwd: checkout, stdio: "ignore" });
+  it("waits for an orphaned install process to finish", async () => {
+    // Simulates an orphaned npm that finishes installing once it has read the script's message.
+    const orphan = `process.stdin.once("data", (message) => {
+      fs.writeFileSync("said.txt", message);
+      fs.writeFileSync("node_modules/.package-lock.json", "{}");
+      process.exit();
+    })`;
+    const other = spawn(process.execPath, ["-e", orphan], { cwd: checkout });
+    onTestFinished(() => void other.kill());
     mkdirSync(join(checkout, ".tmp"));
     writeFileSync(join(checkout, ".tmp/installing"), String(other.pid));
-    const { calls, stderr } = run();
-    expect(stderr).toBe("waiting for another installation in this folder to finish …\n");
-    expect(calls).toEqual(["tsc -b ."]);
+    const npm = join(checkout, "npm-cli.js");
+    const script = spawn(process.execPath, ["tools/build/ensure-built.mjs"], {
+      cwd: checkout,
+      env: { ...process.env, npm_execpath: npm, NPM_EXECPATH: npm },
+      stdio: ["ignore", "ignore", other.stdin],
+    });
+    await once(script, "exit");
+    const read = (name: string) => readFileSync(join(checkout, name), "utf8");
+    expect(read("said.txt")).toBe("waiting for another installation in this folder to finish …\n");
+    expect(read("calls.txt")).toBe("tsc -b .\n");
   });
 
   it("compiles the projects it is given", () => {
