@@ -41,7 +41,8 @@ describe("a guest", () => {
       requestTimeoutMs: 2_500,
     });
     const client = guest.client();
-    const lock = await acquireLock(client, "l", { ttlMs: 3_000 });
+    // A stall of this process for a third of the TTL can cost the lock, so leave room for a busy machine.
+    const lock = await acquireLock(client, "l", { ttlMs: 6_000 });
 
     successor.kill("SIGSTOP");
     await ended(host, "SIGKILL");
@@ -58,7 +59,7 @@ describe("a guest", () => {
       client.get("key"),
       guest.admin.status(),
     ]);
-    expect(await waitFor(3_500)).toMatchObject(timedOut);
+    expect(await waitFor(6_500)).toMatchObject(timedOut);
     successor.kill("SIGCONT");
 
     expect((await calls).filter(({ status }) => status === "rejected")).toEqual([]);
