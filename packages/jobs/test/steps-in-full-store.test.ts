@@ -112,6 +112,16 @@ describe("a full store", () => {
     expect(seen.join("")).toBe("001122");
   });
 
+  it("ends a race at its deadline when the reserve takes only small writes", async () => {
+    const { jobs, client } = await testQueue(small);
+    const { id } = await jobs.add(null);
+    jobs.work(async (job) => {
+      await job.step("fill", () => fillReserve(client, 76));
+      return (await Promise.race([job.waitFor("approved"), job.sleep("limit", 0)])) ?? "expired";
+    });
+    expect(await jobs.result(id)).toBe("expired");
+  });
+
   it("lets a parent add children, and gives it their results although they are evicted", async () => {
     const { jobs, client } = await testQueue(small);
     await jobs.add(null, { id: "parent" });
