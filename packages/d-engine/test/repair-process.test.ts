@@ -15,6 +15,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
+import { anotherUser } from "./shared-processes.js";
 import { threeEngines } from "./three-engines.js";
 
 async function run(...args: readonly string[]) {
@@ -97,14 +98,15 @@ it("recovers a removed node with the commands that d-engine repair prints", asyn
   }
 }, 240_000);
 
-it.skipIf(process.platform === "win32")(
-  "reports a log segment that the user has no permission to write (needs Unix signals)",
+// File modes do not restrict root.
+const user = anotherUser();
+
+it.skipIf(process.platform === "win32" || (process.getuid?.() === 0 && user === undefined))(
+  "reports a log segment that the user has no permission to write (needs a Unix user besides root who can read the checkout)",
   async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "repair-denied-"));
     onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
     await (await EmbeddedEngine.start({ dataDir, segmentBytes: 4 << 20 })).close();
-    // File modes do not restrict root.
-    const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
     const paths = ["", ...readdirSync(dataDir, { recursive: true, encoding: "utf8" })];
     if (user !== undefined)
       for (const path of paths) chownSync(join(dataDir, path), user.uid, user.gid);
