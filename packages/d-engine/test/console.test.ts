@@ -8,7 +8,7 @@ import { callsOf } from "../../console/src/api/calls.js";
 import type { QueuesAnswer } from "../../console/src/api-types.js";
 import type { Overview } from "../../console/src/cluster/overview.js";
 import type { EmbeddedEngine } from "../src/index.js";
-import { base64, consoleCall } from "./console-call.js";
+import { base64, consoleCall, consoleFetch } from "./console-call.js";
 import { type ThreeEngines, threeEngines } from "./three-engines.js";
 import { addFailed } from "./troubled-queue.js";
 
@@ -87,11 +87,8 @@ describe("the console without authentication", () => {
     await using client = leader.client();
     const { revision } = await client.put("_coordination/x", "");
     await client.put("_seen", "");
-    const response = await fetch(`http://${leader.adminAddress}/api/watch`, {
-      method: "POST",
-      headers: { "content-type": "application/json", "x-d-engine-console": "1" },
-      body: JSON.stringify({ revision: revision - 1, hideInternal: true }),
-    });
+    const fields = { revision: revision - 1, hideInternal: true };
+    const response = await consoleFetch(leader.adminAddress, "watch", fields);
     let events = "";
     for await (const chunk of response.body ?? []) {
       events += Buffer.from(chunk).toString();
@@ -321,18 +318,8 @@ describe("the console with authentication", () => {
   });
 
   it("ends a watch when permission for its keys is revoked", async () => {
-    const response = await fetch(`http://${leader.adminAddress}/api/watch`, {
-      method: "POST",
-      headers: {
-        "content-type": "application/json",
-        "x-d-engine-console": "1",
-        ...tokens.get("alice"),
-      },
-      body: JSON.stringify({
-        prefix: base64("team/"),
-        revision: leader.localNode.status().revision,
-      }),
-    });
+    const fields = { prefix: base64("team/"), revision: leader.localNode.status().revision };
+    const response = await consoleFetch(leader.adminAddress, "watch", fields, tokens.get("alice"));
     await leader.client().put("team/rate", "seen");
     const text = response.text();
     await leader.auth.revokeRole("alice", "alice");
