@@ -2,6 +2,7 @@ import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/code
 import { APPLY_AGAIN, type LogIndex, workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { applyNext, bytes, put, scanned, text } from "../test/commands.js";
+import { PagedMachine } from "../test/paged-machine.js";
 import { KvStateMachine, type WriteOutcome } from "./index.js";
 
 const slab = new Slab();
@@ -37,8 +38,7 @@ const largeTxn = encoded({
 /**
  * Builds a store with 3,000 keys, 500 deleted keys, a lease with one key, and a lease with 1,500.
  */
-function filled(): KvStateMachine {
-  const machine = new KvStateMachine();
+function filled(machine = new KvStateMachine()): KvStateMachine {
   for (let at = 0; at < 500; at += 1) applyNext(machine, put(`gone/${at}`, "old"));
   applyNext(
     machine,
@@ -165,5 +165,39 @@ describe("a large command applied incrementally", () => {
     expect([machine.keys, machine.lastApplied]).toEqual([4_500, 9_000]);
     applyNext(machine, put("a", "1"));
     expect(machine.keys).toBe(4_501);
+  });
+});
+
+describe("the page files from before a large command", () => {
+  /** Deletes most keys of file 1, and moves the others to a new file. */
+  function emptyFirstFile(between: (machine: KvStateMachine) => void): PagedMachine {
+    const paged = new PagedMachine({});
+    const machine = filled(paged.machine);
+    paged.checkpoint();
+    inParts(machine, deleteAll, () => between(machine));
+    applyNext(machine, encoded({ kind: "compact", revision: machine.revision }));
+    while (machine.reclaim());
+    paged.checkpoint();
+    while (paged.clean());
+    paged.checkpoint();
+    return paged;
+  }
+
+  it("can be deleted as soon as the command has ended", () => {
+    const { disk } = emptyFirstFile((machine) => machine.getByString(name(2_000)));
+    expect(disk.files.has(1)).toBe(false);
+  });
+
+  it("stay for five seconds if a reader took a view during the command", () => {
+    let view: ReturnType<KvStateMachine["view"]> | undefined;
+    const paged = emptyFirstFile((machine) => {
+      if (view !== undefined) return;
+      for (let ticks = 0; ticks < 10; ticks++) machine.paged.tick();
+      view = machine.view();
+    });
+    expect(paged.disk.files.has(1)).toBe(true);
+    expect(text(view!.get(bytes(name(2_000)))!)).toBe("old");
+    paged.settle();
+    expect(paged.disk.files.has(1)).toBe(false);
   });
 });

@@ -3,6 +3,7 @@ import type { LogIndex } from "@d-engine/core";
 import { executeInParts } from "./execute.js";
 import type { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
+import type { FilePin } from "./pages/file-pins.js";
 import type { InParts } from "./parts.js";
 import type { IndexedState } from "./store-state.js";
 import type { WriteOutcome } from "./write-outcome.js";
@@ -20,21 +21,33 @@ import type { WriteOutcome } from "./write-outcome.js";
  *   crash leaves no partial state: no checkpoint is taken in between, and the log is replayed.
  */
 export class CommandInParts {
-  /** The state before the command. */
+  /** The state before the command. It is readable only until `release`; see `share`. */
   readonly view: KvView<IndexedState>;
   /** Statistics for the state before the command, which the view does not track. */
   readonly bytes: number;
   readonly leases: number;
   /** Gives up the view's hold on its files. Call it when the command ends or is abandoned. */
   readonly release: () => void;
+  readonly #pin: FilePin;
   readonly #parts: InParts<WriteOutcome>;
 
   constructor(store: KvStore, command: WriteCommand, lastApplied: LogIndex) {
-    this.view = new KvView(store.snapshot(), lastApplied);
+    const { space } = store.forest;
+    // On a full disk, the next write may have to wait until this view's files are deleted.
+    const { state, pin } = space.withOwnPin(() => ({ state: store.snapshot(), pin: space.pin }));
+    this.#pin = pin;
+    this.view = new KvView(state, lastApplied);
     this.release = this.view.hold();
     this.bytes = store.bytes;
     this.leases = store.leases.size;
     this.#parts = executeInParts(store, command, (lastApplied + 1) as LogIndex);
+  }
+
+  /** Returns the view for a reader that may outlast the command. */
+  share(): KvView<IndexedState> {
+    this.#pin.lingers = true;
+    this.#pin.idleTicks = 0;
+    return this.view;
   }
 
   /** Runs the next step. Returns the outcome after the last one. */

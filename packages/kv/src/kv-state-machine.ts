@@ -584,7 +584,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   /** Returns an immutable view in microseconds. Later writes copy the pages that they change. */
   view(): KvView<IndexedState> {
-    return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
+    return this.#inProgress?.share() ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
 
   /** Keeps the current files for a few seconds, as the use of a view does. @internal */
