@@ -1,10 +1,10 @@
 import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { findMiscountedFile } from "../checkers/stored-pages.js";
+import { expectUnusedFilesDeleted, findMiscountedFile } from "../checkers/stored-pages.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { ambushPageTask } from "../swarm/page-ambush.js";
 import type { PageTask, Plan } from "../swarm/plan.js";
-import { Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
+import { quietPlan, Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
 
 /** Deep trees, values beside their leaves, and a cache of eight pages. */
 const pages = { pageBytes: [256], inlineBytesMax: [16], cachePages: [8] };
@@ -177,6 +177,31 @@ describe("a node with page files", () => {
     release();
     snapshot.release();
     await script.until("the files to be deleted", () => countUnused() === 0);
+  });
+
+  it("deletes the files of a snapshot for a silent follower, and later sends it a new one", async () => {
+    const raft = { ...quietPlan.raft, electionTimeoutMs: 2_000, heartbeatIntervalMs: 500 };
+    const script = await Script.startCalm({ ...pagedPlan, raft });
+    const leader = await script.leader();
+    const [silent] = script.others(leader) as [SimulatedNode];
+    const driver = leader.driver!;
+    const ledger = new Ledger(script);
+    const resume = script.gate.drop(({ message }) => message.kind === "installSnapshot");
+    silent.crash("process");
+    const { last } = script.status(leader);
+    await ledger.write(leader, () => script.status(leader).base.index > last.index);
+    silent.start();
+    await script.until("a transfer", () => driver.metrics().snapshotsSending === 1);
+    const before = driver.counters.pageCleanings;
+    await ledger.write(leader, () => driver.counters.pageCleanings >= before + 2);
+    await script.advance(10_000);
+    await expectUnusedFilesDeleted(script.cluster, [leader])();
+    expect(script.cluster.witness.violation).toBeUndefined();
+    expect(driver.counters.snapshotsCanceled).toBe(1);
+    resume();
+    const { index } = script.status(leader).last;
+    await script.until("the follower", () => silent.kv!.store.lastApplied >= index, 90_000);
+    await script.end();
   });
 
   it("replays a large revision whose values have moved since a stalled watch received it", async () => {
