@@ -32,7 +32,11 @@ export function bullmqApi({ plan, client, load, onError }: ApiSetup): JobApi {
         handler({ id: id!, name, data, attempt: attemptsMade + 1, claim: attemptsStarted });
       // No job fails because of kills. The checker notices every stall that has no kill.
       const options = { connection, concurrency, maxStalledCount: 100 };
-      return new Worker("work", processor, options).on("error", onError);
+      const worker = new Worker("work", processor, options).on("error", onError);
+      return {
+        isRegistered: () => worker.waitUntilReady().then(() => true),
+        close: () => worker.close(),
+      };
     },
     async get(id) {
       // A finished job no longer changes, so the state is read first.

@@ -29,6 +29,12 @@ export interface ApiSetup {
   readonly onError: (error: unknown) => void;
 }
 
+export interface ApiWorker {
+  /** Whether the worker has its lease, and may claim jobs. */
+  isRegistered(): Promise<boolean>;
+  close(): Promise<void>;
+}
+
 /** The interface through which the workload uses `queue()` and BullMQ. */
 export interface JobApi {
   /** Whether a rejected `addMany` of up to 1 MiB has added nothing. */
@@ -39,7 +45,7 @@ export interface JobApi {
   /** Resolves to the job's id. */
   add(job: PlannedJob): Promise<string>;
   addMany(jobs: readonly PlannedJob[]): Promise<string[]>;
-  work(slots: number, handler: (attempt: Attempt) => Promise<unknown>): { close(): Promise<void> };
+  work(slots: number, handler: (attempt: Attempt) => Promise<unknown>): ApiWorker;
   get(id: string): Promise<StoredJob | undefined>;
   countUnfinished(): Promise<number>;
   removeFinished(): Promise<void>;

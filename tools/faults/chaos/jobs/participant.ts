@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SharedEngine } from "d-engine";
-import type { Attempt, JobApi, StoredJob } from "./job-api.js";
+import type { ApiWorker, Attempt, JobApi, StoredJob } from "./job-api.js";
 import type { Finished, Journal } from "./journal.js";
 import { jobsOf, type Plan, type PlannedJob, VALUE_BYTES_MAX } from "./plan.js";
 import { dataOf, errorOf, glimpse, resultOf } from "./texts.js";
@@ -19,7 +19,7 @@ export class Participant {
   readonly #journal: Journal;
   readonly #jobs: ReadonlyMap<string, PlannedJob>;
   readonly #releasedCues = new Set<string>();
-  #worker: { close(): Promise<void> } | undefined;
+  #worker: ApiWorker | undefined;
 
   constructor(engine: SharedEngine, api: JobApi, plan: Plan, journal: Journal) {
     this.#engine = engine;
@@ -45,6 +45,10 @@ export class Participant {
   work(slots: number): void {
     this.#journal.write({ kind: "working", slots });
     this.#worker = this.#api.work(slots, (attempt) => this.#handle(attempt));
+  }
+
+  async hasWorker(): Promise<boolean> {
+    return (await this.#worker?.isRegistered()) ?? false;
   }
 
   releaseCues(names: readonly string[]): void {

@@ -29,11 +29,19 @@ export function queueApi({ plan, client, load, onError }: ApiSetup): JobApi {
       );
       return added.map(({ id }) => id);
     },
-    work: (concurrency, handler) =>
-      jobs.work(({ id, data, attempt }) => handler({ id, data, attempt, claim: attempt }), {
-        concurrency,
-        onError,
-      }),
+    work(concurrency, handler) {
+      const worker = jobs.work(
+        ({ id, data, attempt }) => handler({ id, data, attempt, claim: attempt }),
+        { concurrency, onError },
+      );
+      return {
+        async isRegistered() {
+          const workers = (await jobs.status())?.workers ?? [];
+          return workers.some((one) => one.process?.pid === process.pid);
+        },
+        close: () => worker.close(),
+      };
+    },
     async get(id) {
       const job = await jobs.get(id);
       if (job === undefined) return undefined;
