@@ -46,6 +46,8 @@ export const FAULTS = [
 
 const run = promisify(execFile);
 const sampleMs = 25;
+/** Each fault is followed by this many writes, however fast the machine is. */
+const writesPerFaultMin = 35;
 
 /**
  * Injects one fault after another into continuously writing processes that share a directory.
@@ -92,7 +94,9 @@ class OwnershipRun implements AsyncDisposable {
         const fault = deck.splice(this.#below(deck.length), 1)[0]!;
         this.#options.progress(`${count}: ${fault}`);
         await this[fault]();
+        const wanted = this.#store.acknowledged().length + writesPerFaultMin;
         await this.#refill();
+        await until("more writes", () => this.#store.acknowledged().length >= wanted);
         await this.#store.verify(this.#randomProcess());
         faults[fault] = (faults[fault] ?? 0) + 1;
       }
