@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
 import { removeInUse } from "@d-engine/harness";
@@ -110,7 +110,16 @@ describe.skipIf(process.platform !== "linux")(
     it("works on the macOS code path for every path near the limit of a socket", async () => {
       const folder = scratchFolder();
       vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
-      const calls = [vi.spyOn(Server.prototype, "listen"), vi.spyOn(Socket.prototype, "connect")];
+      const pathOf = (call: unknown[]) => (call.flat()[0] as { path?: string })?.path ?? "";
+      const listen = vi.spyOn(Server.prototype, "listen");
+      const { connect } = Socket.prototype;
+      const dialed: string[] = [];
+      vi.spyOn(Socket.prototype, "connect").mockImplementation(function (this: Socket, ...call) {
+        const path = pathOf(call);
+        // Between two hosts, a guest dials a name that does not exist, which fails at any length.
+        if (existsSync(path)) dialed.push(path);
+        return connect.apply(this, call);
+      });
       onTestFinished(() => void vi.restoreAllMocks());
       const [from, to] = isBeforeRelease ? [60, 140] : [70, 105];
       for (let bytes = from; bytes <= to; bytes++) {
@@ -120,12 +129,10 @@ describe.skipIf(process.platform !== "linux")(
         await using guest = await SharedEngine.start(dataDir, small);
         await guest.client().put("key", "value");
         await host.close();
-        await expect.poll(() => guest.host?.isSelf, { interval: 5 }).toBe(true);
         expect(await guest.client().getString("key")).toBe("value");
+        await expect.poll(() => guest.host?.isSelf, { interval: 5 }).toBe(true);
       }
-      const paths = calls.flatMap(({ mock }) =>
-        mock.calls.map((call) => call.flat()[0]?.path ?? ""),
-      );
+      const paths = [...dialed, ...listen.mock.calls.map(pathOf)];
       expect(Math.max(...paths.map((path) => Buffer.byteLength(path)))).toBe(103);
     }, 180_000);
   },
