@@ -66,9 +66,9 @@ async function backUp(): Promise<void> {
 
 async function addMember(): Promise<void> {
   const leader = await start("leader", data);
-  await meter.measure("join", { leader: data, member }, () =>
+  const address = await meter.measure("join", { leader: data, member }, () =>
     whileWriting(leader, async () => {
-      await start("member", member, "--node-id", "2", "--join", leader);
+      const address = await start("member", member, "--node-id", "2", "--join", leader);
       // The member removes the snapshot once its own checkpoint is durable.
       const hasFile = (folder: string, name: RegExp) =>
         readdirSync(member).includes(folder) &&
@@ -76,9 +76,10 @@ async function addMember(): Promise<void> {
       const signal = AbortSignal.timeout(timeoutMs);
       while (!hasFile("pages", /root/) || hasFile("snapshots", /./))
         await sleep(200, 0, { signal });
+      return address;
     }),
   );
-  await check(member, 0);
+  await check(member, 0, { listen: address });
 }
 
 async function restore(): Promise<void> {
@@ -135,9 +136,13 @@ async function whileWriting<Result>(address: string, work: () => Promise<Result>
 }
 
 /** Opens the directory alone, so that no other member can serve the reads. */
-async function check(dataDir: string, missingMax: number): Promise<void> {
+async function check(
+  dataDir: string,
+  missingMax: number,
+  settings: { listen?: string } = {},
+): Promise<void> {
   await meter.stopAll();
-  await using engine = await EmbeddedEngine.start({ dataDir });
+  await using engine = await EmbeddedEngine.start({ dataDir, ...settings });
   const client = engine.client();
   const last = await client.get("last", { consistency: "eventual" });
   const missing = (await records.check(client)) + (last === undefined ? 1 : 0);
