@@ -130,4 +130,17 @@ describe("retention", () => {
     for (let count = 0; count < 50; count++) await store.after(hour);
     expect(store.target.revisions).toEqual([1, 1, 1]);
   });
+
+  it("keeps the common parent of a fork until one side is chosen", async () => {
+    const parent = await wrote(new BackedUpStore({ backupsKept: 1 }));
+    const [store, rival] = [await parent.restored(), await parent.restored()];
+    await wrote(store);
+    await wrote(rival);
+    const names = namesOf(parent);
+    for (let count = 0; count < 4; count++) await store.after(day, 1);
+    expect(namesOf(parent)).toEqual(names);
+    await recordChoice(parent.target.open(), { cluster: store.clusterId, nowMs: 0 });
+    await store.after(day, 1);
+    expect(namesOf(parent)).toEqual([]);
+  });
 });

@@ -169,6 +169,23 @@ describe("a write that waits for many expired keys", () => {
     expect(puts.slice(-2).map((state) => outcomeOf(state()))).toEqual(["resolved", refused]);
     expect([has("cache/kept0"), has("cache/new1021")]).toEqual([true, false]);
   });
+
+  it("is refused at once while 32 MiB wait, and waits again when those have left", async () => {
+    const { clock, node, storage } = await withBacklog("expiresAt");
+    storage.automatic = false;
+    const deleteAll = kv({ kind: "deleteRange", key: utf8("cache/"), rangeEnd: utf8("cache0") });
+    const large = putFor("cache/new", "x".repeat(1024 * 1024 - 8), 0);
+    for (const _ of ["first", "again"]) {
+      const writes = [deleteAll, ...Array(33).fill(large)].map((command) =>
+        follow(node.write(command, { timeoutMs: 100 })),
+      );
+      await clock.advance(1);
+      const ended = () => writes.filter((state) => state().kind !== "pending");
+      expect(ended()).toEqual([writes[33]]);
+      await clock.advance(200);
+      expect(ended()).toEqual(writes);
+    }
+  });
 });
 
 it("a follower with a backlog takes its reads to the leader", async () => {

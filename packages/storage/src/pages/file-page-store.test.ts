@@ -7,7 +7,7 @@ import { nodeSha256 } from "../node/node-sha256.js";
 import { correctBit } from "../repair/correct-bit.js";
 import { CrashPoint } from "../testing/crash-points.js";
 import type { DiskOperation } from "../testing/disk-operation.js";
-import { testIdentity } from "../testing/log-session.js";
+import { commandEntries, hardStateOf, LogSession, testIdentity } from "../testing/log-session.js";
 import { ManualClock } from "../testing/manual-clock.js";
 import { randomBytesOf, seededRandom } from "../testing/seeded-random.js";
 import { SimulatedDisk } from "../testing/simulated-disk.js";
@@ -228,6 +228,22 @@ describe("a start with checkpoints that are ahead of the log", () => {
   it("restores a missing root, instead of serving the older log", async () => {
     const { pages, log } = await start(await withoutRoot());
     expect([pages?.newest, log.recovered.base]).toEqual([at(6), at(6)]);
+  });
+
+  it.each([
+    { logTerm: 1, newest: { term: 2, index: 6 } },
+    { logTerm: 2, newest: undefined },
+    { logTerm: 3, newest: { term: 2, index: 6 } },
+  ])("restores a root of term 2 unless the log has its entry (term $logTerm)", async (given) => {
+    const disk = newDisk();
+    const session = new LogSession(await start(disk));
+    const entries = commandEntries(1, 9, given.logTerm);
+    await session.persist({ hardState: hardStateOf(3), entries });
+    const pages = session.opened.pages!;
+    await pages.publish({ term: 2, index: 6 } as LogId, [await addFile(pages)], []);
+    disk.kill();
+    disk.remove(`${directory}/0000000002-2-6.root`);
+    expect((await start(disk)).pages?.newest).toEqual(given.newest);
   });
 
   it("fails if a page file is missing too", async () => {
