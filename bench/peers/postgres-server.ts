@@ -1,9 +1,7 @@
-import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync, spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { freeAddresses } from "@d-engine/harness";
+import { freeAddresses, Program } from "@d-engine/harness";
 
 export interface PostgresServer extends AsyncDisposable {
   readonly url: string;
@@ -41,28 +39,13 @@ export async function startPostgres(folder: string): Promise<PostgresServer> {
   execFileSync(programOf("initdb"), init, { ...options, stdio: ["ignore", "ignore", "inherit"] });
   const [address = ""] = await freeAddresses(1);
   const [host = "", port = ""] = address.split(":");
-  const child = spawn(programOf("postgres"), ["-D", ".", "-h", host, "-p", port, "-k", ""], {
-    ...options,
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  const exited = once(child, "exit");
-  // Unlike SIGKILL, this also ends the server's own children.
-  const quit = (): void => void child.kill("SIGQUIT");
-  process.once("exit", quit);
-  let log = "";
-  for await (const line of createInterface({ input: child.stderr })) {
-    log += `${line}\n`;
-    if (line.includes("ready to accept connections")) break;
-  }
-  if (!log.includes("ready to accept connections")) throw new Error(`postgres exited:\n${log}`);
-  child.stderr.resume();
+  const command = [programOf("postgres"), "-D", ".", "-h", host, "-p", port, "-k", ""];
+  // Unlike SIGKILL, SIGQUIT also ends the server's own children.
+  const server = new Program(command, { ...options, killSignal: "SIGQUIT" });
+  await server.says(/ready to accept connections/);
   return {
     url: `postgres://postgres@${address}/steps`,
-    version: /PostgreSQL ([\d.]+)/.exec(log)?.[1] ?? "of an unknown version",
-    async [Symbol.asyncDispose]() {
-      process.off("exit", quit);
-      quit();
-      await exited;
-    },
+    version: /PostgreSQL ([\d.]+)/.exec(server.stderr)?.[1] ?? "of an unknown version",
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

@@ -1,14 +1,14 @@
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { freeAddresses } from "@d-engine/harness";
-import { killOnExit } from "./kill-on-exit.js";
+import { spawnSync } from "node:child_process";
+import { freeAddresses, Program } from "@d-engine/harness";
 
 export interface ValkeyServer extends AsyncDisposable {
   readonly pid: number;
   readonly port: number;
   readonly version: string;
 }
+
+/** The server loads all its data before it is ready. */
+const startTimeoutMs = 600_000;
 
 /** Looks for `valkey-server` in `PATH`, and then for `redis-server`. */
 export function findValkey(): { readonly program: string; readonly version: string } | undefined {
@@ -33,17 +33,17 @@ export async function startValkey(
   const [address = ""] = await freeAddresses(1);
   const [host = "", port = ""] = address.split(":");
   const durable = isDurable ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
-  const child = spawn(program, ["--bind", host, "--port", port, "--dir", folder, ...durable], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  await once(child, "spawn");
-  const stop = killOnExit(child);
-  let log = "";
-  for await (const line of createInterface({ input: child.stdout })) {
-    log += `${line}\n`;
-    if (line.includes("Ready to accept connections")) break;
-  }
-  if (!log.includes("Ready to accept connections")) throw new Error(`${program} exited:\n${log}`);
-  child.stdout.resume();
-  return { pid: child.pid ?? 0, port: Number(port), version, [Symbol.asyncDispose]: stop };
+  const server = new Program([
+    program,
+    "--bind",
+    host,
+    "--port",
+    port,
+    "--dir",
+    folder,
+    ...durable,
+  ]);
+  await server.says(/Ready to accept connections/, startTimeoutMs);
+  const stop = () => server[Symbol.asyncDispose]();
+  return { pid: server.pid, port: Number(port), version, [Symbol.asyncDispose]: stop };
 }

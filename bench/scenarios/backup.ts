@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { freePort, minioVariables, type Program, startMinio } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
 import { type BackupAnswer, type BackupProcess, backupProcess } from "../backup/backup-requests.js";
 import type { Figures, Measurement } from "../judge/figures.js";
-import { type MinioServer, startMinio } from "../peers/minio-server.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const [WITHOUT, WITH] = ["without backups", "continuous backup"];
@@ -154,16 +154,19 @@ function costText({ requests, sentBytes }: BackupAnswer): string {
 /** A MinIO server, and engines that each have their own process, directory and prefix. */
 class Testbed implements AsyncDisposable {
   readonly #folder: string;
-  readonly #minio: MinioServer;
+  readonly #minio: Program;
+  readonly #port: number;
   readonly #processes: BackupProcess[] = [];
 
-  private constructor(folder: string, minio: MinioServer) {
+  private constructor(folder: string, minio: Program, port: number) {
     this.#folder = folder;
     this.#minio = minio;
+    this.#port = port;
   }
 
   static async start({ folder }: ScenarioContext): Promise<Testbed> {
-    return new Testbed(folder, await startMinio(folder));
+    const port = await freePort();
+    return new Testbed(folder, await startMinio(folder, port), port);
   }
 
   async engine(name: string, settings: Partial<SharedConfig> = {}): Promise<BackupProcess> {
@@ -187,8 +190,8 @@ class Testbed implements AsyncDisposable {
   async #start(name: string, settings: Partial<SharedConfig>) {
     const engine = backupProcess(name);
     this.#processes.push(engine);
-    const own = { dataDir: join(this.#folder, name), backupTo: `s3://bench/${name}`, backupKey };
-    const { variables } = this.#minio;
+    const own = { dataDir: join(this.#folder, name), backupTo: `s3://bucket/${name}`, backupKey };
+    const variables = minioVariables(`http://127.0.0.1:${this.#port}`);
     const cost = await engine.ask({ kind: "start", config: { ...own, ...settings }, variables });
     return { engine, cost };
   }

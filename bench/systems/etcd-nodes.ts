@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freeAddresses } from "@d-engine/harness";
+import { freeAddresses, Program } from "@d-engine/harness";
 import { Etcd3 } from "etcd3";
 import type { SystemOptions } from "./system.js";
 
@@ -30,9 +30,9 @@ interface EtcdNode {
 export class EtcdNodes implements AsyncDisposable {
   /** The leader at startup. */
   readonly leader: EtcdNode;
-  readonly #nodes: readonly ChildProcess[];
+  readonly #nodes: readonly Program[];
 
-  private constructor(nodes: readonly ChildProcess[], leader: EtcdNode) {
+  private constructor(nodes: readonly Program[], leader: EtcdNode) {
     this.#nodes = nodes;
     this.leader = leader;
   }
@@ -44,29 +44,22 @@ export class EtcdNodes implements AsyncDisposable {
   ): Promise<EtcdNodes> {
     const endpoints = await freeAddresses(options.nodes);
     const nodes = startNodes(options.folder, endpoints, await freeAddresses(options.nodes), flags);
-    // etcd does not exit with its parent, so kill it explicitly, even after Ctrl-C.
-    const kill = (): void => {
-      for (const node of nodes) node.kill("SIGKILL");
-    };
-    process.once("exit", kill);
-    const exits = nodes.map((node) => new Promise((resolve) => node.once("exit", resolve)));
-    void Promise.all(exits).then(() => process.off("exit", kill));
     try {
       const endpoint = await leaderOf(endpoints);
       const { pid = 0 } = nodes[endpoints.indexOf(endpoint)] ?? {};
       return new EtcdNodes(nodes, { endpoint, pid });
     } catch (error) {
-      for (const node of nodes) node.kill("SIGKILL");
+      for (const node of nodes) node.signal("SIGKILL");
       throw error;
     }
   }
 
   get pids(): readonly number[] {
-    return this.#nodes.map(({ pid }) => pid ?? 0);
+    return this.#nodes.map(({ pid }) => pid);
   }
 
   kill(): void {
-    for (const node of this.#nodes) node.kill("SIGKILL");
+    for (const node of this.#nodes) node.signal("SIGKILL");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -79,7 +72,7 @@ function startNodes(
   endpoints: readonly string[],
   peers: readonly string[],
   flags: readonly string[],
-): ChildProcess[] {
+): Program[] {
   const cluster = peers.map((peer, at) => `node-${at + 1}=http://${peer}`).join(",");
   return peers.map((peer, at) => {
     const client = `http://${endpoints[at]}`;
@@ -88,20 +81,13 @@ function startNodes(
     args.push("--listen-peer-urls", `http://${peer}`);
     args.push("--initial-advertise-peer-urls", `http://${peer}`);
     args.push("--listen-client-urls", client, "--advertise-client-urls", client);
-    return spawn("etcd", [...args, ...flags], { stdio: "ignore" });
+    return new Program(["etcd", ...args, ...flags]);
   });
 }
 
-function stop(node: ChildProcess): Promise<void> {
-  return new Promise((resolve) => {
-    if (node.exitCode !== null || node.signalCode !== null) return resolve();
-    const force = setTimeout(() => node.kill("SIGKILL"), stopTimeoutMs);
-    node.once("exit", () => {
-      clearTimeout(force);
-      resolve();
-    });
-    node.kill("SIGTERM");
-  });
+function stop(node: Program): Promise<unknown> {
+  node.signal("SIGTERM");
+  return node.exitWithin(stopTimeoutMs);
 }
 
 /** Waits for a leader and returns its endpoint. */

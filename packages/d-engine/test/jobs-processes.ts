@@ -1,5 +1,5 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
+import type { ChildProcess } from "node:child_process";
+import { eachLine, machineMs, spawnScript } from "@d-engine/harness";
 import { expect } from "vitest";
 import type { SharedConfig } from "../src/shared/shared-engine.js";
 import { ended } from "./shared-processes.js";
@@ -41,7 +41,6 @@ interface Outage {
 }
 
 const script = `${import.meta.dirname}/jobs-worker.mjs`;
-const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 /** Runs copies of `jobs-worker.mjs`, and records what they do and when they are stopped. */
 export class JobProcesses implements AsyncDisposable {
@@ -58,10 +57,10 @@ export class JobProcesses implements AsyncDisposable {
   /** Resolves once the process has started its worker. */
   async start(settings: Partial<WorkerSettings> = {}): Promise<ChildProcess> {
     const argument = JSON.stringify({ ...this.#defaults, ...settings });
-    const child = spawn(process.execPath, [script, argument]);
+    const child = spawnScript({ script, args: [argument] });
     this.#children.push(child);
-    createInterface(child.stdout).on("line", (line) => this.lines.push(JSON.parse(line)));
-    createInterface(child.stderr).on("line", (line) => this.stderr.push(line));
+    eachLine(child.stdout!, (line) => this.lines.push(JSON.parse(line)));
+    eachLine(child.stderr!, (line) => this.stderr.push(line));
     await expect.poll(() => this.said("ready", child).length > 0 || this.stderr).toBe(true);
     return child;
   }
@@ -77,17 +76,17 @@ export class JobProcesses implements AsyncDisposable {
   }
 
   async kill(child: ChildProcess): Promise<void> {
-    this.#outages.push({ pid: child.pid, fromMs: nowMs(), untilMs: Infinity });
+    this.#outages.push({ pid: child.pid, fromMs: machineMs(), untilMs: Infinity });
     await ended(child, "SIGKILL");
   }
 
   /** Suspends the process, and returns a function that resumes it. */
   freeze(child: ChildProcess): () => void {
-    const outage = { pid: child.pid, fromMs: nowMs(), untilMs: Infinity };
+    const outage = { pid: child.pid, fromMs: machineMs(), untilMs: Infinity };
     this.#outages.push(outage);
     child.kill("SIGSTOP");
     return () => {
-      outage.untilMs = nowMs();
+      outage.untilMs = machineMs();
       child.kill("SIGCONT");
     };
   }

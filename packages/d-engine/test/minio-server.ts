@@ -1,13 +1,13 @@
 import type { IncomingMessage } from "node:http";
-import { freePort } from "@d-engine/harness";
+import { freePort, hasMinio as isMinioInstalled, minioVariables } from "@d-engine/harness";
 import { nodeClock } from "@d-engine/server";
-import { Minio, variablesFor } from "../../../tools/faults/chaos/backups/minio.js";
+import { ProxiedMinio } from "../../../tools/faults/chaos/backups/proxied-minio.js";
 import { S3Client } from "../../backup/src/targets/s3/s3-client.js";
 
-export { hasMinio } from "../../../tools/faults/chaos/backups/minio.js";
+export const hasMinio = isMinioInstalled();
 
 /** A MinIO server on loopback, behind a proxy that can hold requests back. */
-export class MinioServer extends Minio {
+export class MinioServer extends ProxiedMinio {
   /** Requests for which this returns `true` never reach the server. */
   holds: (request: IncomingMessage) => boolean = () => false;
 
@@ -19,7 +19,7 @@ export class MinioServer extends Minio {
   }
 
   get variables(): Readonly<Record<string, string>> {
-    return variablesFor(this.proxy.endpoint);
+    return minioVariables(this.proxy.endpoint);
   }
 
   /** A client of the bucket called `bucket`. */

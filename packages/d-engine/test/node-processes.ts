@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freeAddresses, type NodeExit, NodeProcess } from "@d-engine/harness";
+import { type Exit, freeAddresses, NodeProcess } from "@d-engine/harness";
 
 const endWithinMs = 20_000;
 
@@ -48,7 +48,7 @@ export class NodeProcesses implements AsyncDisposable {
   }
 
   /** Stops a node with SIGTERM and resolves to its exit status and output. */
-  async stop(id: number): Promise<NodeExit> {
+  async stop(id: number): Promise<Exit> {
     const node = this.#running.get(id);
     if (node === undefined) throw new Error(`node ${id} was never started`);
     return await node.kill("SIGTERM");
@@ -70,7 +70,7 @@ export class NodeProcesses implements AsyncDisposable {
   }
 
   /** Runs a command to completion. */
-  run(...args: readonly string[]): Promise<NodeExit> {
+  run(...args: readonly string[]): Promise<Exit> {
     return new NodeProcess(args).exitWithin(endWithinMs);
   }
 

@@ -1,5 +1,5 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { createInterface } from "node:readline";
+import { type ChildProcess, spawnSync } from "node:child_process";
+import { eachLine, spawnScript } from "@d-engine/harness";
 import type { SharedConfig } from "../src/shared/shared-engine.js";
 
 /** One JSON line printed by a test process. */
@@ -38,13 +38,15 @@ export class SharedProcesses implements AsyncDisposable {
     user: { readonly uid?: number; readonly gid?: number },
     ...tasks: string[]
   ): ChildProcess {
-    const child = spawn(process.execPath, [script, this.#directory, ...tasks], {
+    const child = spawnScript({
+      script,
+      args: [this.#directory, ...tasks],
       ...user,
       env: this.#env,
     });
     this.#children.push(child);
-    createInterface(child.stdout).on("line", (line) => this.lines.push(JSON.parse(line)));
-    createInterface(child.stderr).on("line", (line) => this.errors.push(line));
+    eachLine(child.stdout!, (line) => this.lines.push(JSON.parse(line)));
+    eachLine(child.stderr!, (line) => this.errors.push(line));
     return child;
   }
 

@@ -1,10 +1,10 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { nodeChannel } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
+import { freePort, Program } from "@d-engine/harness";
 import type { NodeChannel } from "@d-engine/rpc";
 import { EtcdChannel } from "./etcd-channel.js";
 
@@ -25,17 +25,12 @@ export function etcdctl(...args: readonly string[]): string {
 
 /** An etcd process with an empty store. */
 export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
-  readonly #process: ChildProcess;
+  readonly #process: Program;
   readonly #directory: string;
   /** The client address. */
   readonly address: string;
 
-  private constructor(
-    process: ChildProcess,
-    directory: string,
-    address: string,
-    channel: NodeChannel,
-  ) {
+  private constructor(process: Program, directory: string, address: string, channel: NodeChannel) {
     super(channel);
     this.address = address;
     this.#process = process;
@@ -68,7 +63,7 @@ export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
     const place = [`--data-dir=${join(directory, "data")}`, cluster, advertise];
     if (snapshot !== undefined) etcdctl("snapshot", "restore", snapshot, ...place);
     const flags = [...place, listen, ...urls("client", client), "--bcrypt-cost=4"];
-    const etcd = spawn(program, [...flags, ...more], { stdio: "ignore" });
+    const etcd = new Program([program, ...flags, ...more]);
     const address = `127.0.0.1:${client}`;
     const channel = nodeChannel(address, { answerBytesMax: -1 });
     const started = new EtcdProcess(etcd, directory, address, channel);
@@ -84,9 +79,7 @@ export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
-    const ended = new Promise((resolve) => this.#process.once("exit", resolve));
-    this.#process.kill("SIGKILL");
-    await ended;
+    await this.#process.kill();
     rmSync(this.#directory, { recursive: true, force: true });
   }
 }

@@ -1,3 +1,4 @@
+import type { Calls } from "@d-engine/harness";
 import { expect, it } from "vitest";
 import { seed } from "../../../tools/checks/seed.js";
 import { repeats } from "../../../tools/checks/thorough.js";
@@ -15,7 +16,6 @@ import {
   type Stage,
 } from "../../../tools/faults/chaos/jobs/features/feature-round.js";
 import type { Site } from "../../../tools/faults/chaos/jobs/features/script-run.js";
-import type { Calls } from "../../../tools/faults/chaos/jobs/participant-process.js";
 import { transact } from "../../coordination/src/index.js";
 import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
 import * as jobs from "../src/index.js";

@@ -1,32 +1,21 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { delimiter, join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { freePort } from "@d-engine/harness";
+import { freePort, Program } from "@d-engine/harness";
 
 export type ProxyProgram = "nginx" | "haproxy";
 
 /** Debian installs both programs in /usr/sbin, which only root has on PATH. */
 export const PROXY_PATH = [process.env.PATH, "/usr/sbin"].join(delimiter);
 
-const startTimeoutMs = 15_000;
-
 /** nginx or HAProxy with default limits and timeouts, balancing gRPC calls across nodes. */
 export class ReverseProxy implements AsyncDisposable {
   readonly address: string;
-  readonly #child: ChildProcess;
-  readonly #closed: Promise<unknown>;
-  #log = "";
+  readonly #server: Program;
 
-  private constructor(address: string, child: ChildProcess) {
+  private constructor(address: string, server: Program) {
     this.address = address;
-    this.#child = child;
-    this.#closed = once(child, "close");
-    child.stderr?.on("data", (text) => {
-      this.#log = `${this.#log}${text}`.slice(-100_000);
-    });
+    this.#server = server;
   }
 
   /** Resolves when the proxy accepts connections. */
@@ -45,28 +34,17 @@ export class ReverseProxy implements AsyncDisposable {
       isNginx ? nginxConfig(address, nodes, folder) : haproxyConfig(address, nodes),
     );
     const args = isNginx ? ["-e", "stderr", "-c", file] : ["-db", "-f", file];
-    const env = { PATH: PROXY_PATH };
-    const child = spawn(program, args, { env, stdio: ["ignore", "ignore", "pipe"] });
-    const proxy = new ReverseProxy(address, child);
-    const deadlineMs = performance.now() + startTimeoutMs;
-    while (!(await acceptsConnections(port))) {
-      if (child.exitCode !== null || performance.now() > deadlineMs) {
-        await proxy[Symbol.asyncDispose]();
-        throw new Error(`${program} did not start:\n${proxy.log}`);
-      }
-      await delay(20);
-    }
-    return proxy;
+    const server = new Program([program, ...args], { env: { PATH: PROXY_PATH } });
+    return new ReverseProxy(address, await server.untilServing(() => acceptsConnections(port)));
   }
 
   /** The tail of the proxy's error log. */
   get log(): string {
-    return this.#log;
+    return this.#server.stderr;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#child.kill("SIGKILL");
-    await this.#closed;
+    await this.#server.kill();
   }
 }
 

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { cliOf, type NodeExit, NodeProcess } from "@d-engine/harness";
+import { cliOf, type Exit, NodeProcess } from "@d-engine/harness";
 import type { Host } from "./network/host.js";
 import type { NodeLocations } from "./network/network.js";
 
@@ -266,7 +266,7 @@ export class ChaosCluster {
     for (const listener of this.#leaderListeners.splice(0)) listener();
   }
 
-  #onExit(node: Host, ended: NodeProcess, { status: code, signal }: NodeExit): void {
+  #onExit(node: Host, ended: NodeProcess, { status: code, signal }: Exit): void {
     this.#options.network.left(ended.pid);
     if (this.#endedAsRemoved(node, ended, code) || this.#ending.has(ended)) return;
     this.#options.onUnexpectedEnd(

@@ -1,7 +1,11 @@
 export { Prng } from "@d-engine/simulator/internal";
+export { CalledProcess, type Calls } from "./called-process.js";
 export { CLI, cliOf, ROOT } from "./checkout.js";
 export { freeAddresses, freePort, freePorts } from "./free-ports.js";
 export { eachLine, parseObject } from "./lines.js";
-export { type NodeExit, NodeProcess, type NodeProcessOptions } from "./node-process.js";
+export { hasMinio, MINIO_CREDENTIALS, minioVariables, startMinio } from "./minio.js";
+export { NodeProcess, type NodeProcessOptions } from "./node-process.js";
+export { type Exit, Program } from "./program.js";
 export { removeInUse } from "./remove-in-use.js";
 export { spawnScript } from "./spawn-script.js";
+export { machineMs, PATIENCE_MS, retried, until } from "./until.js";

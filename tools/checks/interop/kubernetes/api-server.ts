@@ -1,4 +1,3 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type Server } from "node:http";
@@ -6,9 +5,8 @@ import { Agent, request } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { freePort } from "@d-engine/harness";
+import { freePort, Program } from "@d-engine/harness";
 
-const outputLinesMax = 200;
 const readyMs = 60_000;
 
 export interface Answer {
@@ -19,17 +17,15 @@ export interface Answer {
 
 /** A Kubernetes API server for custom resources, backed by nodes that serve the etcd API. */
 export class ApiServer implements AsyncDisposable {
-  readonly #process: ChildProcess;
+  readonly #process: Program;
   readonly #core: Server;
   readonly #port: number;
-  readonly #output: string[];
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 32, rejectUnauthorized: false });
 
-  private constructor(process: ChildProcess, core: Server, port: number, output: string[]) {
+  private constructor(process: Program, core: Server, port: number) {
     this.#process = process;
     this.#core = core;
     this.#port = port;
-    this.#output = output;
   }
 
   /** A paginated list must finish within `compactEveryMs`, or its revision gets compacted. */
@@ -43,36 +39,28 @@ export class ApiServer implements AsyncDisposable {
     const settings = join(folder, "core.yaml");
     writeFileSync(settings, kubeconfig((core.address() as AddressInfo).port));
     const port = await freePort();
-    const output: string[] = [];
-    const child = spawn(
+    const child = new Program([
       program,
-      [
-        `--etcd-servers=${members.map((address) => `http://${address}`).join(",")}`,
-        `--etcd-compaction-interval=${compactEveryMs}ms`,
-        ...["--bind-address=127.0.0.1", `--secure-port=${port}`, `--cert-dir=${folder}`],
-        ...["--kubeconfig", "--authentication-kubeconfig", "--authorization-kubeconfig"].map(
-          (flag) => `${flag}=${settings}`,
-        ),
-        ...["--authentication-skip-lookup", "--enable-priority-and-fairness=false"],
-      ],
-      { stdio: ["ignore", "ignore", "pipe"] },
-    );
-    createInterface({ input: child.stderr! }).on("line", (line) => {
-      output.push(line);
-      if (output.length > outputLinesMax) output.shift();
-    });
-    const server = new ApiServer(child, core, port, output);
+      `--etcd-servers=${members.map((address) => `http://${address}`).join(",")}`,
+      `--etcd-compaction-interval=${compactEveryMs}ms`,
+      ...["--bind-address=127.0.0.1", `--secure-port=${port}`, `--cert-dir=${folder}`],
+      ...["--kubeconfig", "--authentication-kubeconfig", "--authorization-kubeconfig"].map(
+        (flag) => `${flag}=${settings}`,
+      ),
+      ...["--authentication-skip-lookup", "--enable-priority-and-fairness=false"],
+    ]);
+    const server = new ApiServer(child, core, port);
     try {
       await server.until(readyMs, async () => (await server.ask("GET", "/readyz")).status === 200);
     } catch (cause) {
       await server[Symbol.asyncDispose]();
-      throw new Error(`the API server is not ready:\n${output.join("\n")}`, { cause });
+      throw new Error(`the API server is not ready:\n${child.output}`, { cause });
     }
     return server;
   }
 
   get output(): string {
-    return this.#output.join("\n");
+    return this.#process.output;
   }
 
   async ask(method: string, path: string, body?: object): Promise<Answer> {
@@ -93,7 +81,7 @@ export class ApiServer implements AsyncDisposable {
   async until(withinMs: number, condition: () => Promise<boolean>): Promise<void> {
     const endMs = performance.now() + withinMs;
     while (!(await condition().catch(() => false))) {
-      if (this.#process.exitCode !== null || performance.now() > endMs) {
+      if (this.#process.hasEnded || performance.now() > endMs) {
         throw new Error(`timed out after ${withinMs} ms:\n${this.output}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 100));
@@ -102,11 +90,7 @@ export class ApiServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#agent.destroy();
-    if (this.#process.exitCode === null && this.#process.signalCode === null) {
-      const ended = once(this.#process, "exit");
-      this.#process.kill("SIGKILL");
-      await ended;
-    }
+    await this.#process.kill();
     this.#core.close();
     this.#core.closeAllConnections();
   }

@@ -1,12 +1,10 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { MINIO_CREDENTIALS, machineMs, PATIENCE_MS, until } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { machineMs } from "../ownership/engine-process.js";
 import { History } from "./history.js";
 import { MemberProcess } from "./member-process.js";
-import { CREDENTIALS } from "./minio.js";
 import type { Plan } from "./plan.js";
-import { PATIENCE_MS, until } from "./until.js";
 
 export const LOCATION = "s3://bucket/store";
 
@@ -42,7 +40,7 @@ export class Fleet implements AsyncDisposable {
       backupTo: LOCATION,
       backupEndpoint: endpoint,
       backupRegion: "us-east-1",
-      backupCredentials: CREDENTIALS,
+      backupCredentials: MINIO_CREDENTIALS,
     };
     const config = { ...this.#configOf(slot), ...(mode === "loaded" && backups) };
     const seed = plan.seed + this.#starts++;

@@ -1,6 +1,6 @@
 import { assertNever } from "@d-engine/core";
+import { machineMs, PATIENCE_MS, retried } from "@d-engine/harness";
 import type { ClusterAdmin, EngineClient } from "d-engine";
-import { machineMs } from "../ownership/engine-process.js";
 import type { CleanStop } from "./check-restores.js";
 import type { Fleet } from "./fleet.js";
 import { savedBeforeMs } from "./history.js";
@@ -8,7 +8,6 @@ import type { Oracle } from "./oracle.js";
 import type { OutageProxy } from "./outage-proxy.js";
 import type { Plan, Step } from "./plan.js";
 import type { Restored, Restorer } from "./restorer.js";
-import { PATIENCE_MS, retried } from "./until.js";
 
 /** The running parts of a round. */
 export interface Stage {

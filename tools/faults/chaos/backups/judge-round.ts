@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/harness";
+import { Prng, retried } from "@d-engine/harness";
 import {
   checkKeys,
   checkLags,
@@ -10,7 +10,6 @@ import {
 import type { Outcome, Stage } from "./inflict-faults.js";
 import { readState } from "./oracle.js";
 import type { Span } from "./restorer.js";
-import { retried } from "./until.js";
 
 export interface Verdict {
   readonly summary: string;

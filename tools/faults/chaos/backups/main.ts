@@ -2,8 +2,8 @@ import { randomInt } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { hasMinio } from "@d-engine/harness";
 import { runProgram } from "../run-program.js";
-import { hasMinio } from "./minio.js";
 import { LAYOUTS, type PlanOptions, replayCommand } from "./plan.js";
 import { runRound } from "./run-round.js";
 
@@ -72,7 +72,7 @@ async function play(options: PlanOptions, dir: string): Promise<boolean> {
 }
 
 async function main({ firstSeed, rounds, layouts, isQuick, dir }: Settings): Promise<number> {
-  if (!hasMinio) {
+  if (!hasMinio()) {
     console.error("cannot run without minio; install it (conda-forge: minio-server)");
     return 2;
   }

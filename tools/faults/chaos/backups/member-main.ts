@@ -1,12 +1,10 @@
 // Runs an engine under load, and prints a `Report` per line. It reads commands from its input.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { eachLine, Prng } from "@d-engine/harness";
+import { eachLine, machineMs, Prng, retried } from "@d-engine/harness";
 import { type EngineClient, SharedEngine } from "d-engine";
-import { machineMs } from "../ownership/engine-process.js";
 import type { Report } from "./history.js";
 import type { MemberSetup } from "./member-process.js";
-import { retried } from "./until.js";
 import { Workload } from "./workload.js";
 
 const { config, workload: wanted } = JSON.parse(process.argv[2]!) as MemberSetup;

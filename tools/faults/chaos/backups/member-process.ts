@@ -1,11 +1,9 @@
-import type { ChildProcess } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
+import { PATIENCE_MS, Program, parseObject, until } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
 import { compiled } from "../clients/site.js";
 import type { History, Report } from "./history.js";
-import { until } from "./until.js";
 
 export interface MemberSetup {
   readonly config: SharedConfig;
@@ -13,7 +11,6 @@ export interface MemberSetup {
 }
 
 const script = compiled(join(import.meta.dirname, "member-main.js"));
-const outputCharsMax = 2_000;
 
 /** A child process that runs an engine: a node of the cluster, or a user of the shared directory. */
 export class MemberProcess {
@@ -21,37 +18,32 @@ export class MemberProcess {
   ledAtMs = Number.NEGATIVE_INFINITY;
   /** Whether it has warned that its stop leaves writes behind. */
   hasWarned = false;
-  readonly #child: ChildProcess;
+  readonly #program: Program;
   readonly #reported = new Set<Report["kind"]>();
-  #output = "";
-  #exit: number | string | undefined;
   #isEnding = false;
 
   constructor(setup: MemberSetup, history: History, logFile: string) {
-    const child = spawnScript({ prefix: [], script, args: [JSON.stringify(setup)] });
-    this.#child = child;
-    eachLine(child.stdout!, (line) => {
-      const report = parseObject(line) as Report | undefined;
-      if (report === undefined) return;
-      if (report.kind === "sample") this.ledAtMs = report.askedMs;
-      this.#reported.add(report.kind);
-      history.add(report);
-    });
-    eachLine(child.stderr!, (line) => {
-      this.hasWarned ||= line.includes("may not be backed up");
-      this.#output = `${this.#output}\n${line}`.slice(-outputCharsMax);
-      appendFileSync(logFile, `${new Date().toISOString()} process ${child.pid}: ${line}\n`);
-    });
-    // A write fails only if the process is gone, which `checkAlive` reports.
-    child.stdin!.on("error", () => undefined);
-    child.once("close", (code, signal) => {
-      this.#exit = code ?? signal!;
+    this.#program = new Program([process.execPath, script, JSON.stringify(setup)], {
+      onStdout: (line) => {
+        const report = parseObject(line) as Report | undefined;
+        if (report === undefined) return;
+        if (report.kind === "sample") this.ledAtMs = report.askedMs;
+        this.#reported.add(report.kind);
+        history.add(report);
+      },
+      onStderr: (line) => {
+        this.hasWarned ||= line.includes("may not be backed up");
+        appendFileSync(
+          logFile,
+          `${new Date().toISOString()} process ${this.#program.pid}: ${line}\n`,
+        );
+      },
     });
   }
 
   /** Throws if the process has ended by itself. */
   checkAlive(): void {
-    if (this.#exit !== undefined && !this.#isEnding) throw this.#exitError();
+    if (this.#program.hasEnded && !this.#isEnding) throw new Error(this.#program.exitMessage);
   }
 
   started(): Promise<void> {
@@ -60,38 +52,33 @@ export class MemberProcess {
 
   /** Raises the load for the next few calls. */
   hurry(): void {
-    this.#child.stdin!.write("hurry\n");
+    this.#program.child.stdin!.write("hurry\n");
   }
 
   /** Ends the load, and resolves once its last call has ended. */
   idle(): Promise<void> {
-    this.#child.stdin!.write("idle\n");
+    this.#program.child.stdin!.write("idle\n");
     return this.#awaitReport("idle");
   }
 
   /** Closes the engine, even under load, and resolves when the process is gone. */
   async stop(): Promise<void> {
     this.#isEnding = true;
-    this.#child.stdin!.write("close\n");
-    await until(`process ${this.#child.pid} to close`, () => this.#exit !== undefined);
-    if (this.#exit !== 0) throw this.#exitError();
+    this.#program.child.stdin!.write("close\n");
+    const { status } = await this.#program.exitWithin(PATIENCE_MS);
+    if (status !== 0) throw new Error(this.#program.exitMessage);
   }
 
   /** Sends SIGKILL, and resolves when the process is gone. */
   async kill(): Promise<void> {
     this.#isEnding = true;
-    this.#child.kill("SIGKILL");
-    await until(`process ${this.#child.pid} to die`, () => this.#exit !== undefined);
+    await this.#program.kill();
   }
 
   async #awaitReport(kind: Report["kind"]): Promise<void> {
-    await until(`process ${this.#child.pid} to be ${kind}`, () => {
+    await until(`process ${this.#program.pid} to be ${kind}`, () => {
       this.checkAlive();
       return this.#reported.has(kind);
     });
-  }
-
-  #exitError(): Error {
-    return new Error(`process ${this.#child.pid} exited with ${this.#exit}:${this.#output}`);
   }
 }

@@ -2,13 +2,10 @@ import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { CLI } from "@d-engine/harness";
+import { CLI, machineMs, minioVariables, PATIENCE_MS, retried } from "@d-engine/harness";
 import { EmbeddedEngine } from "d-engine";
-import { machineMs } from "../ownership/engine-process.js";
 import { LOCATION } from "./fleet.js";
-import { variablesFor } from "./minio.js";
 import { readState, type State } from "./oracle.js";
-import { PATIENCE_MS, retried } from "./until.js";
 
 export interface Point {
   readonly atMs: number;
@@ -68,7 +65,7 @@ export class Restorer {
   async #snapshot<Output>(command: string, options: readonly string[]): Promise<Output> {
     const { endpoint, backupKey = "" } = this.#setup;
     const args = [CLI, "snapshot", command, LOCATION, "--json", ...options];
-    const env = { ...variablesFor(endpoint), D_ENGINE__BACKUP__KEY: backupKey };
+    const env = { ...minioVariables(endpoint), D_ENGINE__BACKUP__KEY: backupKey };
     const run = promisify(execFile)(process.execPath, args, { env, timeout: PATIENCE_MS });
     const { stdout } = await run.catch((error) => {
       throw new Error(`${error.message}${error.stdout}`);

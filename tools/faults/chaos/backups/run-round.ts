@@ -1,15 +1,14 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "@d-engine/harness";
+import { freePorts, retried } from "@d-engine/harness";
 import { connect, connectAdmin } from "d-engine/client";
 import { Fleet } from "./fleet.js";
 import { inflictFaults } from "./inflict-faults.js";
 import { judgeRound, type Verdict } from "./judge-round.js";
-import { Minio } from "./minio.js";
 import { Oracle } from "./oracle.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
+import { ProxiedMinio } from "./proxied-minio.js";
 import { Restorer } from "./restorer.js";
-import { retried } from "./until.js";
 
 /** Runs one round in `folder`, where it leaves the bucket, a log and the history. */
 export async function runRound(options: PlanOptions, folder: string): Promise<Verdict> {
@@ -32,7 +31,7 @@ async function play(plan: Plan, folder: string): Promise<Verdict> {
   const addresses = Array.from({ length: nodes }, nextAddress);
   const adminAddresses = Array.from({ length: nodes }, nextAddress);
 
-  await using minio = new Minio(folder, ports.pop()!, ports.pop()!);
+  await using minio = new ProxiedMinio(folder, ports.pop()!, ports.pop()!);
   await minio.start();
   const { proxy, endpoint } = minio;
   const { backupKey } = plan.settings;

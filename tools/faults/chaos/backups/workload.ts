@@ -1,11 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNever } from "@d-engine/core";
-import type { Prng } from "@d-engine/harness";
+import { machineMs, type Prng } from "@d-engine/harness";
 import type { EngineClient } from "d-engine";
 import { acquireLock } from "d-engine/coordination";
 import { queue } from "d-engine/jobs";
-import { machineMs } from "../ownership/engine-process.js";
 import { EXPIRING } from "./expected-back.js";
 import type { Moment, Report } from "./history.js";
 

@@ -1,10 +1,7 @@
-import type { ChildProcess } from "node:child_process";
 import { basename, dirname, join, relative } from "node:path";
-import { eachLine, spawnScript } from "@d-engine/harness";
+import { Program } from "@d-engine/harness";
 import type { Host } from "../network/host.js";
 import type { NodeLocations } from "../network/network.js";
-
-const outputCharsMax = 16 * 1024;
 
 export interface SiteSetup<Line> {
   readonly network: NodeLocations;
@@ -18,46 +15,24 @@ export interface SiteSetup<Line> {
 }
 
 /** A process that runs the clients of one host. */
-export class Site<Line> {
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<string | undefined>;
-  #errors = "";
+export class Site<Line> extends Program {
+  readonly #name: string;
 
   constructor({ network, host, script, options, onLine }: SiteSetup<Line>) {
-    const prefix = network.commandPrefix(host);
-    const args = [JSON.stringify(options)];
-    this.#child = spawnScript({ prefix, script: compiled(script), args });
-    const { pid } = this.#child;
-    if (pid !== undefined) network.joined(host, pid);
-    eachLine(this.#child.stdout!, (line) => onLine(JSON.parse(line) as Line));
-    this.#child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      this.#errors = (this.#errors + text).slice(-outputCharsMax);
+    super([process.execPath, compiled(script), JSON.stringify(options)], {
+      prefix: network.commandPrefix(host),
+      onStdout: (line) => onLine(JSON.parse(line) as Line),
     });
-    this.#ended = new Promise((resolve) => {
-      this.#child.once("close", (code, signal) => {
-        if (pid !== undefined) network.left(pid);
-        const how = signal ?? `code ${code}`;
-        resolve(
-          code === 0
-            ? undefined
-            : `client process ${options.name} exited with ${how}: ${this.#errors}`,
-        );
-      });
-    });
-  }
-
-  /** Sends a signal such as SIGSTOP. Returns false if the process has exited. */
-  signal(signal: NodeJS.Signals): boolean {
-    return this.#child.kill(signal);
+    this.#name = options.name;
+    network.joined(host, this.pid);
+    void this.exited.then(() => network.left(this.pid));
   }
 
   /** Asks the clients to finish, and resolves with their failure, if any. */
   async stop(timeoutMs: number): Promise<string | undefined> {
-    this.#child.stdin?.on("error", () => undefined).end();
-    const late = setTimeout(() => this.#child.kill("SIGKILL"), timeoutMs);
-    const problem = await this.#ended;
-    clearTimeout(late);
-    return problem;
+    this.child.stdin?.end();
+    const { status } = await this.exitWithin(timeoutMs);
+    return status === 0 ? undefined : `client ${this.#name}: ${this.exitMessage}`;
   }
 }
 

@@ -1,8 +1,7 @@
 import { mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
-import { freePorts, ROOT } from "@d-engine/harness";
+import { freePorts, until as poll, ROOT } from "@d-engine/harness";
 import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { DirectNetwork } from "../network/direct-network.js";
@@ -28,7 +27,6 @@ export interface HealthAnswer {
 
 const electionTimeoutMs = 1_000;
 const readyTimeoutMs = 60_000;
-const pollMs = 50;
 
 /** One or three node processes on disks that can be filled up or made to fail. */
 export class DiskBed implements AsyncDisposable {
@@ -150,11 +148,6 @@ export async function until(
   timeoutMs = 30_000,
 ): Promise<number> {
   const startedMs = performance.now();
-  while (!(await condition())) {
-    const waitedMs = performance.now() - startedMs;
-    if (waitedMs > timeoutMs)
-      throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
-    await pause(pollMs);
-  }
+  await poll(what, condition, timeoutMs);
   return performance.now() - startedMs;
 }

@@ -1,9 +1,5 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
-import { setTimeout as pause } from "node:timers/promises";
-
-const attachMsMax = 30_000;
-const pollMs = 20;
+import { Program } from "@d-engine/harness";
 
 export interface TamperingOptions {
   /** The target process, including all its threads. */
@@ -20,23 +16,13 @@ export interface TamperingOptions {
 
 /** Makes a running process's system calls fail or stall, until disposed. */
 export class Tampering implements AsyncDisposable {
-  readonly #strace: ChildProcess;
-  readonly #exited: Promise<void>;
+  readonly #strace: Program;
   readonly #logFile: string;
-  #errors = "";
 
   /** Resolves once the fault is active. */
   static async begin(options: TamperingOptions): Promise<Tampering> {
     const begun = new Tampering(options);
-    const deadlineMs = performance.now() + attachMsMax;
-    while (!begun.#errors.includes("attached")) {
-      const ended = begun.#strace.exitCode !== null;
-      if (ended || performance.now() > deadlineMs) {
-        await begun[Symbol.asyncDispose]();
-        throw new Error(`strace did not attach to ${options.pid}: ${begun.#errors}`);
-      }
-      await pause(pollMs);
-    }
+    await begun.#strace.untilServing(async () => begun.#strace.stderr.includes("attached"));
     return begun;
   }
 
@@ -44,13 +30,8 @@ export class Tampering implements AsyncDisposable {
     this.#logFile = logFile;
     const only = ["-e", `trace=${calls}`, "-e", `inject=${calls}:${fault}`];
     for (const path of paths) only.push("-P", path);
-    const args = ["-f", "-p", String(pid), "-o", logFile, ...only];
-    this.#strace = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
-    this.#strace.stderr?.on("data", (text) => {
-      this.#errors += String(text);
-    });
-    this.#exited = new Promise((resolve) => this.#strace.once("close", () => resolve()));
-    this.#strace.once("error", () => undefined); // reported by `begin`
+    const command = ["strace", "-f", "-p", String(pid), "-o", logFile, ...only];
+    this.#strace = new Program(command, { killSignal: "SIGTERM" });
   }
 
   /** The number of faults injected so far. */
@@ -59,8 +40,7 @@ export class Tampering implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#strace.kill("SIGTERM");
-    await this.#exited;
+    await this.#strace.kill();
     rmSync(this.#logFile, { force: true });
   }
 }

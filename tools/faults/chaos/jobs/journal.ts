@@ -1,7 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { parseObject } from "@d-engine/harness";
-import { machineMs } from "../ownership/engine-process.js";
+import { machineMs, parseObject } from "@d-engine/harness";
 
 /** The stored form of a finished job, compared with the plan by the process that has read it. */
 export type Finished =

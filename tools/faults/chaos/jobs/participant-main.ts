@@ -1,8 +1,9 @@
-// Runs a `Participant` or an `Actor` for the parent process, which sends calls as JSON lines.
+// Runs a `Participant` or an `Actor` for the parent process.
+
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eachLine } from "@d-engine/harness";
+import { serveCalls } from "@d-engine/harness/serve-calls";
 import type * as Engines from "d-engine";
 import { shopSettings } from "./application/application-plan.js";
 import { planned } from "./application/shop.js";
@@ -12,7 +13,7 @@ import { ProcessActor } from "./features/process-actor.js";
 import { Journal } from "./journal.js";
 import { Neighbor } from "./neighbor.js";
 import { HandlerError, Participant } from "./participant.js";
-import type { Call, ParticipantSetup, Reply } from "./participant-process.js";
+import type { ParticipantSetup } from "./participant-process.js";
 import { drawPlan } from "./plan.js";
 import { queueApi } from "./queue-api.js";
 import { SetbackActor } from "./setbacks/setback-actor.js";
@@ -88,16 +89,5 @@ async function start(): Promise<object[]> {
 
 const started = start();
 process.removeAllListeners("warning").on("warning", onError);
-// The input ends when the parent dies.
-process.stdin.on("end", () => process.exit());
-eachLine(process.stdin, async (line) => {
-  const { id, name, args } = JSON.parse(line) as Call;
-  const participant = (await started).find((one) => name in one)!;
-  let reply: Reply;
-  try {
-    reply = { id, result: await Reflect.apply(Reflect.get(participant, name), participant, args) };
-  } catch (error) {
-    reply = { id, error: `${Object(error).code ?? "error"}: ${Object(error).message}` };
-  }
-  console.log(JSON.stringify(reply));
-});
+process.on("disconnect", () => process.exit());
+serveCalls(started);

@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "../ownership/engine-process.js";
+import { machineMs } from "@d-engine/harness";
 import { checkJobs, findWaiting } from "./check-jobs.js";
 import { Crew } from "./crew.js";
 import { History, isFinal, type JobHistory } from "./history.js";

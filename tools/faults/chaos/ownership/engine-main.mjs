@@ -1,6 +1,8 @@
 // Runs an engine that the parent process drives over IPC. See `engine-process.ts`.
+
 import { closeSync, openSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { reportedError, serveCalls } from "@d-engine/harness/serve-calls";
 
 const options = JSON.parse(process.argv[2] ?? "{}");
 if (options.platform) Object.defineProperty(process, "platform", { value: options.platform });
@@ -13,8 +15,6 @@ const { acquireLock } = await import("d-engine/coordination");
 
 /** @param {object} message */
 const send = (message) => process.connected && process.send?.(message);
-/** @param {any} error */
-const described = (error) => ({ code: error.code, message: error.message, outcome: error.outcome });
 /** The system-wide monotonic clock. */
 const nowMs = () => Number(process.hrtime.bigint() / 1_000n) / 1_000;
 
@@ -30,7 +30,7 @@ let isWriting = false;
 async function write(/** @type {string} */ prefix, /** @type {number} */ journal) {
   for (let count = 0; isWriting; count++) {
     const [key, beganMs] = [`${prefix}/${count}`, nowMs()];
-    const result = await client.put(key, "x".repeat(500)).catch(described);
+    const result = await client.put(key, "x".repeat(500)).catch(reportedError);
     if (result.revision) writeSync(journal, `${key} ${result.revision} ${beganMs}\n`);
     await sleep(5);
   }
@@ -47,7 +47,7 @@ const operations = {
     client = engine.client();
     engine.closed.then((/** @type {unknown} */ error) => {
       isWriting = false;
-      send({ closed: error ? described(error) : {}, atMs: nowMs() });
+      send({ closed: error ? reportedError(error) : {}, atMs: nowMs() });
     });
   },
   hostPid: () => engine.host?.pid,
@@ -74,24 +74,18 @@ const operations = {
     try {
       for (;;) descriptors.push(openSync("/dev/null", "r"));
     } catch (error) {
-      if (described(error).code !== "EMFILE") throw error;
+      if (reportedError(error).code !== "EMFILE") throw error;
     }
   },
   freeDescriptors() {
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
   },
   close: () => engine.close(),
+  exit: () => process.exit(),
 };
 
 // A hosting engine must not outlive the run that started it.
 process.on("disconnect", () => {
   if (isWriting) process.exit();
 });
-process.on("message", async (/** @type {any} */ { id, name, args }) => {
-  if (name === "exit") process.exit();
-  try {
-    send({ id, result: await operations[name]?.(...args) });
-  } catch (error) {
-    send({ id, error: described(error) });
-  }
-});
+serveCalls([operations]);

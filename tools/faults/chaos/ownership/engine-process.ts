@@ -1,6 +1,7 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
+import { CalledProcess } from "@d-engine/harness";
+import type { ReportedError } from "@d-engine/harness/serve-calls";
 
 export interface EngineOptions {
   readonly dataDir: string;
@@ -14,12 +15,6 @@ export interface EngineOptions {
   readonly cwd?: string;
   /** A command prefix, such as `unshare --net`. */
   readonly wrapper?: readonly string[];
-}
-
-export interface ReportedError {
-  readonly code?: string;
-  readonly message?: string;
-  readonly outcome?: string;
 }
 
 /** The child process's operations, with their arguments and results. */
@@ -39,10 +34,8 @@ interface Operations {
   close(): undefined;
 }
 
+/** What the child sends besides its replies. */
 interface Message {
-  readonly id?: number;
-  readonly result?: unknown;
-  readonly error?: ReportedError;
   readonly line?: string;
   readonly lostLock?: string;
   readonly closed?: ReportedError;
@@ -56,68 +49,27 @@ const script = join(
 );
 const descriptorsMax = 256;
 
-/** The system-wide monotonic clock, used for `beganMs` and `closedAtMs`. */
-export function machineMs(): number {
-  return Number(process.hrtime.bigint() / 1_000n) / 1_000;
-}
-
 /** A child process that runs an engine. Unix only. */
-export class EngineProcess implements AsyncDisposable {
+export class EngineProcess extends CalledProcess<Operations> {
   /** The engine's log lines. */
   readonly lines: string[] = [];
   readonly lostLocks: string[] = [];
   /** Set once `engine.closed` has resolved; empty after a clean close. */
   closed: ReportedError | undefined;
   closedAtMs: number | undefined;
-  /** Resolves with the exit code or signal. */
-  readonly exited: Promise<number | string>;
-  readonly #child: ChildProcess;
-  readonly #calls = new Map<number, (message: Message) => void>();
-  #nextId = 0;
-  #hasExited = false;
 
   constructor({ user, cwd, wrapper = [], ...options }: EngineOptions) {
-    const limited = ["-c", `ulimit -n ${descriptorsMax}; exec "$@"`, "sh"];
-    const command = [...limited, ...wrapper, process.execPath, script, JSON.stringify(options)];
-    this.#child = spawn("/bin/sh", command, {
+    const limited = ["/bin/sh", "-c", `ulimit -n ${descriptorsMax}; exec "$@"`, "sh"];
+    const prefix = [...limited, ...wrapper];
+    super({
       ...user,
       cwd,
-      stdio: ["ignore", "inherit", "inherit", "ipc"],
-      serialization: "advanced",
+      prefix,
+      script,
+      args: [JSON.stringify(options)],
+      onStderr: console.error,
     });
-    this.#child.on("message", (message: Message) => this.#receive(message));
-    this.exited = new Promise((resolve) => {
-      this.#child.once("exit", (code, signal) => {
-        this.#hasExited = true;
-        for (const end of this.#calls.values()) end({ error: { code: "EXITED" } });
-        resolve(code ?? signal!);
-      });
-    });
-  }
-
-  get pid(): number {
-    return this.#child.pid!;
-  }
-
-  get hasExited(): boolean {
-    return this.#hasExited;
-  }
-
-  /** Runs an operation in the child. A rejection carries the original code, message and outcome. */
-  call<Name extends keyof Operations>(
-    name: Name,
-    ...args: Parameters<Operations[Name]>
-  ): Promise<ReturnType<Operations[Name]>> {
-    const id = this.#nextId++;
-    return new Promise((resolve, reject) => {
-      const end = ({ result, error }: Message): void => {
-        this.#calls.delete(id);
-        if (error === undefined) resolve(result as ReturnType<Operations[Name]>);
-        else reject(Object.assign(new Error(`${name} failed in process ${this.pid}`), error));
-      };
-      this.#calls.set(id, end);
-      this.#child.send({ id, name, args }, (error) => error && end({ error: { code: "EXITED" } }));
-    });
+    this.child.on("message", (message: Message) => this.#receive(message));
   }
 
   /** Whether the process has a log file of this directory open, which only a host does. Linux only. */
@@ -129,24 +81,24 @@ export class EngineProcess implements AsyncDisposable {
     });
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** Ends the process without closing its engine: by going idle, `process.exit` or SIGKILL. */
-  end(how: "idle" | "exit" | "kill"): Promise<number | string> {
+  /**
+   * Ends the process without closing its engine: by going idle, `process.exit` or SIGKILL. Resolves
+   * with the exit code or signal.
+   */
+  async end(how: "idle" | "exit" | "kill"): Promise<number | string> {
     if (how === "kill") this.signal("SIGKILL");
-    else if (how === "idle") this.#child.disconnect();
-    else this.#child.send({ name: "exit" });
-    return this.exited;
+    else if (how === "idle") this.child.disconnect();
+    else this.child.send({ name: "exit", args: [] });
+    const { status, signal } = await this.exited;
+    return status ?? signal!;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.end("kill");
+  /** Tests compare the engine's own message. */
+  protected override messageOf(_name: string, { message = "" }: ReportedError): string {
+    return message;
   }
 
   #receive(message: Message): void {
-    if (message.id !== undefined) this.#calls.get(message.id)?.(message);
     if (message.line !== undefined) this.lines.push(message.line);
     if (message.lostLock !== undefined) this.lostLocks.push(message.lostLock);
     if (message.closed === undefined) return;

@@ -3,9 +3,9 @@ import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { CLI, Prng, removeInUse } from "@d-engine/harness";
-import { EngineProcess, machineMs } from "./engine-process.js";
-import { type Acknowledged, SETTINGS, SharedStore, until } from "./shared-store.js";
+import { CLI, machineMs, Prng, removeInUse } from "@d-engine/harness";
+import { EngineProcess } from "./engine-process.js";
+import { type Acknowledged, SETTINGS, SharedStore, soon } from "./shared-store.js";
 
 export interface OwnershipOptions {
   readonly folder: string;
@@ -96,7 +96,7 @@ class OwnershipRun implements AsyncDisposable {
         await this[fault]();
         const wanted = this.#store.acknowledged().length + writesPerFaultMin;
         await this.#refill();
-        await until("more writes", () => this.#store.acknowledged().length >= wanted);
+        await soon("more writes", () => this.#store.acknowledged().length >= wanted);
         await this.#store.verify(this.#randomProcess());
         faults[fault] = (faults[fault] ?? 0) + 1;
       }
@@ -235,7 +235,7 @@ class OwnershipRun implements AsyncDisposable {
     remove();
     const lostMs = machineMs();
     if (this.#below(3) === 0) await host.end("kill");
-    await until("all engines to stop", () => store.running.every(({ closed }) => closed));
+    await soon("all engines to stop", () => store.running.every(({ closed }) => closed));
     for (const { pid, closed, closedAtMs } of store.running) {
       if (closed?.code !== "DATA_DIR_LOST")
         throw new Error(`${pid} stopped with: ${closed?.message}`);
@@ -296,7 +296,7 @@ class OwnershipRun implements AsyncDisposable {
   }
 
   async #host(): Promise<EngineProcess> {
-    await until("a process to become the host", () => this.#store.writers().length > 0);
+    await soon("a process to become the host", () => this.#store.writers().length > 0);
     return this.#store.writers()[0]!;
   }
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "@d-engine/harness";
 import { type EngineOptions, EngineProcess } from "./engine-process.js";
 
 export interface Acknowledged {
@@ -18,16 +18,9 @@ export const SETTINGS = {
   logTailBytes: 0,
 };
 
-const waitMsMax = 40_000;
-
-/** Polls until `isDone`, or throws after `waitMsMax`. */
-export async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + waitMsMax;
-  while (!(await isDone())) {
-    if (performance.now() > deadlineMs)
-      throw new Error(`timed out after ${waitMsMax} ms waiting for ${what}`);
-    await sleep(20);
-  }
+/** Polls until `isDone`, or throws after 40 seconds. */
+export async function soon(what: string, isDone: () => boolean): Promise<void> {
+  await until(what, isDone, 40_000);
 }
 
 /** A store and its writer processes, from creation until its directory is deleted or moved. */
@@ -52,7 +45,7 @@ export class SharedStore implements AsyncDisposable {
   }
 
   get running(): readonly EngineProcess[] {
-    return this.#all.filter(({ hasExited }) => !hasExited);
+    return this.#all.filter(({ hasEnded }) => !hasEnded);
   }
 
   /** Starts a process and resolves with it once it is writing. */
@@ -89,7 +82,7 @@ export class SharedStore implements AsyncDisposable {
   /** Waits for another acknowledged write from every process. Throws if an engine has stopped. */
   async allWrite(): Promise<void> {
     const before = this.acknowledged().length;
-    await until(`every process of ${this.name} to write`, () => {
+    await soon(`every process of ${this.name} to write`, () => {
       const stopped = this.running.find(({ closed }) => closed !== undefined);
       if (stopped) throw new Error(`process ${stopped.pid} stopped: ${stopped.closed?.message}`);
       const writers = new Set(

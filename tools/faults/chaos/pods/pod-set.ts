@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { cliOf, type NodeExit, NodeProcess } from "@d-engine/harness";
+import { cliOf, type Exit, NodeProcess } from "@d-engine/harness";
 import type { Life } from "../chaos-cluster.js";
 import { type Host, OUTSIDE } from "../network/host.js";
 import type { NamespaceNetwork } from "../network/namespace-network.js";
@@ -190,7 +190,7 @@ export class PodSet implements NodeLocations {
     return found;
   }
 
-  async #end(process: NodeProcess, signal: NodeJS.Signals): Promise<NodeExit> {
+  async #end(process: NodeProcess, signal: NodeJS.Signals): Promise<Exit> {
     this.#ending.add(process);
     process.signal(signal);
     const late = setTimeout(() => process.signal("SIGKILL"), graceMs);

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { eachLine, spawnScript } from "@d-engine/harness";
+import { Program, parseObject } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
 import { isolated } from "./enter.js";
 import type { InsideOptions, PodsReport } from "./run-inside.js";
@@ -32,19 +32,11 @@ export async function runPods({
   writeFileSync(resolvConf, "");
   const inside: InsideOptions = { ...options, resolvConf };
   const prefix = isolated(resolvConf);
-  const child = spawnScript({ prefix, script: compiled(script), args: [JSON.stringify(inside)] });
-  const reports: PodsReport[] = [];
-  const errors: string[] = [];
-  eachLine(child.stdout!, (line) => reports.push(JSON.parse(line) as PodsReport));
-  eachLine(child.stderr!, (line) => {
-    errors.push(line);
-    progress(line);
-  });
-  signal?.addEventListener("abort", () => child.kill("SIGKILL"));
-  const code = await new Promise((resolve) => child.once("close", resolve));
-  const [report] = reports;
-  if (report === undefined)
-    throw new Error(`the pod run exited with code ${code}:\n${errors.join("\n")}`);
+  const command = [process.execPath, compiled(script), JSON.stringify(inside)];
+  const run = new Program(command, { prefix, onStderr: progress });
+  signal?.addEventListener("abort", () => run.signal("SIGKILL"));
+  const report = parseObject((await run.exited).stdout) as PodsReport | undefined;
+  if (report === undefined) throw new Error(`the pod run has no report: ${run.exitMessage}`);
   if (keep || report.violations.length > 0) progress(`logs and history are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });
   return report;

@@ -1,18 +1,18 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { hasMinio } from "@d-engine/harness";
 import { describe, it } from "vitest";
 import { seed } from "../../../checks/seed.js";
-import { hasMinio } from "../backups/minio.js";
 import { LAYOUTS, replayCommand } from "../backups/plan.js";
 import { runRound } from "../backups/run-round.js";
 
-if (!hasMinio) {
+if (!hasMinio()) {
   process.stderr.write("backups under faults skipped: no minio (conda-forge: minio-server)\n");
 }
 
 // A short version of `npm run backup-faults`.
-describe.skipIf(!hasMinio)("continuous backup under faults", () => {
+describe.skipIf(!hasMinio())("continuous backup under faults", () => {
   it.concurrent.for(LAYOUTS)(
     "restores the original at a revision no older than the reported lag (%s)",
     { timeout: 600_000 },

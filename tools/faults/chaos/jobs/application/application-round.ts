@@ -1,8 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNever } from "@d-engine/core";
-import { Prng } from "@d-engine/harness";
-import { PATIENCE_MS } from "../../backups/until.js";
-import { machineMs } from "../../ownership/engine-process.js";
+import { machineMs, PATIENCE_MS, Prng } from "@d-engine/harness";
 import { nextPageFile } from "../../page-files.js";
 import { times } from "../draws.js";
 import { Journal } from "../journal.js";

@@ -1,5 +1,4 @@
-import { Prng } from "@d-engine/harness";
-import { machineMs } from "../../ownership/engine-process.js";
+import { machineMs, Prng } from "@d-engine/harness";
 import { OpenLoop } from "../../soak/open-loop.js";
 import type { Journal } from "../journal.js";
 import type { RoundControl } from "../round-control.js";

@@ -2,8 +2,7 @@ import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { cliOf } from "@d-engine/harness";
-import { PATIENCE_MS } from "../../backups/until.js";
+import { cliOf, PATIENCE_MS } from "@d-engine/harness";
 import type { Journal } from "../journal.js";
 import { ParticipantProcess, type RoundSetup } from "../participant-process.js";
 import type { RoundControl } from "../round-control.js";
@@ -14,7 +13,7 @@ import type { ShopProcess } from "./shop-process.js";
 export type Instance = ParticipantProcess<ShopProcess>;
 
 /** A busy machine may make any call time out. */
-const timedOut = /process \d+: (CONNECTION_TIMEOUT|OUTCOME_UNKNOWN|CLUSTER_UNAVAILABLE):/;
+const timeouts = ["CONNECTION_TIMEOUT", "OUTCOME_UNKNOWN", "CLUSTER_UNAVAILABLE"];
 
 /** The shop's process manager and load balancer. */
 export class Machine {
@@ -87,10 +86,10 @@ export class Machine {
       // A response from a lost machine must not count as newer than the loss.
       return instance.isKilled ? undefined : { value };
     } catch (error) {
-      const { message } = error as Error;
-      if (!this.serving.includes(instance) && !message.includes("ERR_ASSERTION")) return undefined;
-      if (!timedOut.test(message)) throw error;
-      this.#journal.write({ kind: "reported", code: "", message });
+      const { code = "", message } = error as NodeJS.ErrnoException;
+      if (!this.serving.includes(instance) && code !== "ERR_ASSERTION") return undefined;
+      if (!timeouts.includes(code)) throw error;
+      this.#journal.write({ kind: "reported", code, message });
       return undefined;
     }
   }

@@ -1,8 +1,8 @@
 import { join } from "node:path";
+import { machineMs } from "@d-engine/harness";
 import type { SharedEngine } from "d-engine";
 import type * as Console from "d-engine/console";
 import type { Schedule } from "d-engine/coordination";
-import { machineMs } from "../../ownership/engine-process.js";
 import { descriptorsBesidePageFiles } from "../../page-files.js";
 import { diskBytes } from "../../soak/disk-bytes.js";
 import { readUsage } from "../../soak/read-usage.js";

@@ -1,6 +1,5 @@
-import { Prng } from "@d-engine/harness";
+import { type Calls, Prng } from "@d-engine/harness";
 import { logUniformInteger } from "../draws.js";
-import type { Calls } from "../participant-process.js";
 import type { Actor } from "./actor.js";
 import { type FeatureEvent, keyOf } from "./feature-events.js";
 import type { FeaturePlan, Task } from "./feature-plan.js";

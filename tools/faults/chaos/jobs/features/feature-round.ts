@@ -1,4 +1,4 @@
-import type { Calls } from "../participant-process.js";
+import type { Calls } from "@d-engine/harness";
 import { RoundControl } from "../round-control.js";
 import type { RoundReport } from "../round-report.js";
 import type { Actor } from "./actor.js";

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "../../ownership/engine-process.js";
+import { machineMs } from "@d-engine/harness";
 import { Crew } from "../crew.js";
 import { Journal } from "../journal.js";
 import type { ParticipantProcess, RoundSetup } from "../participant-process.js";

@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "../../ownership/engine-process.js";
+import { machineMs } from "@d-engine/harness";
 import { Crew } from "../crew.js";
 import { times } from "../draws.js";
 import { Journal, type Stamped } from "../journal.js";
