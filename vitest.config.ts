@@ -48,6 +48,7 @@ const oneByOne = {
     "tools/checks/compatibility/programs/earlier-releases.test.ts",
     "tools/checks/compatibility/stored-data/{later-releases,interrupted-conversion}.test.ts",
     "tools/build/one-package/footprint.test.ts",
+    "tools/faults/test-gaps/commands.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
     "tools/checks/compatibility/types/all-releases.test.ts",

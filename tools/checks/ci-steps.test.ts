@@ -51,7 +51,7 @@ describe.skipIf(process.platform === "win32")(".ci/run (needs bash)", () => {
       return spawnSync("bash", [join(ci, "run"), "--list", ...args], options).stdout.split("\n");
     };
     const ordinary = [1, 2, 3].flatMap((turn) => list(turn));
-    const slow = ["nodes", "nodes-24", "faults", "faults-24", "application", "mutations"];
+    const slow = ["nodes", "nodes-24", "faults", "faults-24", "application"];
     expect(ordinary).toEqual(expect.arrayContaining(slow));
     expect(list(1, "--release")).toEqual(expect.arrayContaining(ordinary));
   });

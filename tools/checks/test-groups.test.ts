@@ -69,7 +69,14 @@ it("CI runs every npm script that checks something", () => {
     inVerify: ["format:check", "lint", "tidy", "types", "proto:check", "reference:check"],
     inOtherSteps: ["scenarios", "simulate", "model", "disk-faults", "wine"],
     generators: ["postprepare", "prepack", "fix", "proto", "reference", "metrics-page", "release"],
-    forPeople: ["cluster", "example:expand", "check-history", "bench:recovery"],
+    forPeople: [
+      "cluster",
+      "example:expand",
+      "check-history",
+      "bench:recovery",
+      "untested",
+      "mutants",
+    ],
   };
   expect(new Set(Object.keys(scripts))).toEqual(new Set(Object.values(accountedFor).flat()));
 });

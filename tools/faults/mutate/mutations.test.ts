@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { applyMutation, type Mutation } from "./mutation.js";
-import { MUTATIONS } from "./mutations.js";
+import { nameOfFailure } from "./first-failure.mjs";
+import { applyMutation, MUTATIONS } from "./mutations.mjs";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 
@@ -27,7 +27,7 @@ describe("the mutations", () => {
 });
 
 describe("applyMutation", () => {
-  const mutation: Mutation = {
+  const mutation = {
     name: "m",
     breaks: "a rule",
     file: "a.ts",
@@ -45,5 +45,32 @@ describe("applyMutation", () => {
     { name: "occurs twice", source: "a < b && a < b", times: 2 },
   ])("throws when the text $name", ({ source, times }) => {
     expect(() => applyMutation(source, mutation)).toThrow(`occurs ${times} times in a.ts`);
+  });
+});
+
+describe("nameOfFailure", () => {
+  const passed = { status: "passed", fullName: "a rule" };
+  it.each([
+    {
+      name: "the first test that failed",
+      file: {
+        name: "/copy/a.test.ts",
+        status: "failed",
+        assertionResults: [passed, { status: "failed", fullName: "b rule" }],
+      },
+      expected: "a.test.ts: b rule",
+    },
+    {
+      name: "a file that does not load",
+      file: { name: "/copy/a.test.ts", status: "failed", assertionResults: [] },
+      expected: "a.test.ts: does not load",
+    },
+    {
+      name: "nothing if all tests passed",
+      file: { name: "/copy/a.test.ts", status: "passed", assertionResults: [passed] },
+      expected: undefined,
+    },
+  ])("reports $name", ({ file, expected }) => {
+    expect(nameOfFailure({ testResults: [file] }, "/copy")).toBe(expected);
   });
 });

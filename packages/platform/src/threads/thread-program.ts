@@ -45,6 +45,7 @@ export function threadSource(): string {
   return `(${serve})(globalThis, require, require("node:worker_threads").workerData);`;
 }
 
+// Stryker disable all: a thread would not find the helpers that switch mutants on
 /**
  * The thread's program. It must use nothing but its parameters and globals. It must not define a
  * named function or spread an object, for which a bundler might call a helper.

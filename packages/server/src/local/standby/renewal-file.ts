@@ -22,6 +22,7 @@ export interface RenewalFile {
 
 // The source text of these functions also runs in the standby thread. They must use nothing but their
 // parameters and globals, and define no named function, which a bundler would wrap in a helper.
+// Stryker disable all: a thread would not find the helpers that switch mutants on
 
 /** Overwrites the file in place, so that a reader never finds it empty. Returns whether it could. */
 export function writeTime(fs: typeof Fs, path: string, nowMs: number): boolean {

@@ -88,6 +88,7 @@ function warnOfFailure({ message: why }: Error): void {
   process.emitWarning(`d-engine cannot run its standby thread, so ${effect}: ${why}`);
 }
 
+// Stryker disable all: a thread would not find the helpers that switch mutants on
 /**
  * Runs in the thread, so the rules for the functions of renewal-file.ts apply to it too. `own` is the
  * thread's global object, whose clock no test framework replaces.

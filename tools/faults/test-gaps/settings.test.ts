@@ -1,0 +1,21 @@
+import { expect, it } from "vitest";
+import config from "../../../vitest.config.js";
+import { readText } from "../../checks/tidy/checkout.js";
+import { findLockGaps, findRegistryHosts } from "../../checks/tidy/text-rules.js";
+import { narrowConfig } from "./narrow-config.mjs";
+import { UNIT_PROJECT } from "./selection.mjs";
+
+it("the commands name a project of vitest.config.ts", () => {
+  expect(narrowConfig(config, ["a.test.ts"]).test.projects).toMatchObject([
+    {
+      plugins: [{ name: "compiled-sources" }],
+      test: { name: UNIT_PROJECT, include: ["a.test.ts"] },
+    },
+  ]);
+});
+
+it("Stryker's lock file is complete, and has no registry host", () => {
+  const path = "tools/faults/test-gaps/stryker/package-lock.json";
+  const lock = readText(path);
+  expect([...findRegistryHosts(path, lock), ...findLockGaps(path, lock)]).toEqual([]);
+});
