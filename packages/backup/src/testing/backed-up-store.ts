@@ -22,6 +22,7 @@ import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-
 import type { BackedUpNode } from "../upload/backed-up-node.js";
 import { BackupScheduler } from "../upload/backup-scheduler.js";
 import { hasWrites } from "../upload/has-writes.js";
+import type { AppliedState } from "../upload/write-times.js";
 import { MemoryTarget } from "./memory-target.js";
 
 const configuration: MembershipConfiguration = {
@@ -54,6 +55,7 @@ export class BackedUpStore {
   readonly #origin: StoreOrigin | undefined;
   readonly #log: Map<number, Entry>;
   #settings: Settings;
+  #term!: { opening: AppliedState };
 
   constructor(
     settings: Settings = {},
@@ -83,6 +85,13 @@ export class BackedUpStore {
     });
     this.#append({ kind: "noop" });
     return this.scheduler;
+  }
+
+  /** Wins an election, with the same scheduler. */
+  leadAgain(): void {
+    this.leads = true;
+    this.#term.opening = { index: this.machine.lastApplied + 1, ...this.#progress() };
+    this.#append({ kind: "noop" });
   }
 
   /** Applies a command with a timestamp, as the leader would. */
@@ -198,12 +207,13 @@ export class BackedUpStore {
 
   #node(): BackedUpNode {
     const { clusterId, author, machine } = this;
-    const opening = { index: machine.lastApplied + 1, ...this.#progress() };
+    const current = { opening: { index: machine.lastApplied + 1, ...this.#progress() } };
+    this.#term = current;
     return {
       ...{ clusterId, author, origin: this.#origin },
       authors: () => [author, "bbbbbbbb"],
       place: async () => this.place,
-      opening: () => opening,
+      opening: () => current.opening,
       hasWrites: (after, upTo) => hasWrites(machine, after, upTo),
       isDamaged: () => this.isDamaged,
       leads: () => this.leads,

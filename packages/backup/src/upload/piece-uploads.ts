@@ -63,6 +63,7 @@ export class PieceUploads {
       if (this.failure !== undefined) logger.info("continuous backup works again");
       this.failure = undefined;
       this.#retries.reset();
+      this.#retryMs = Number.NEGATIVE_INFINITY;
     } catch (error) {
       const isFirst = this.failure === undefined;
       this.failure = error as Error;
