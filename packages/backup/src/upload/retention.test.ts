@@ -143,4 +143,16 @@ describe("retention", () => {
     await store.after(day, 1);
     expect(namesOf(parent)).toEqual([]);
   });
+
+  it("trusts the one sign of life of a store of 0.4.0 for 30 days", async () => {
+    const old = await wrote(new BackedUpStore({ backupsKept: 1 }));
+    const store = await wrote(await old.restored());
+    await old.after(hour);
+    for (const { name, line } of old.target.objects("home"))
+      if (line === old.clusterId) old.target.files.delete(name);
+    await store.after(29 * day, 1);
+    expect(namesOf(old)).toHaveLength(2);
+    await store.after(day, 1);
+    expect(namesOf(old)).toEqual([]);
+  });
 });

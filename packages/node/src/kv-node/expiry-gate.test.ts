@@ -6,7 +6,10 @@ import { utf8 } from "../driver/testing/commands.js";
 import { kv, putFor } from "../driver/testing/kv-commands.js";
 import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
 import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { CallDeadline } from "./call-deadline.js";
 import { Expiry } from "./expiry.js";
+import { ExpiryGate } from "./expiry-gate.js";
 
 const cache = { prefix: "cache/" };
 
@@ -220,4 +223,85 @@ it("a lone node expires more at once only while its leases do not decrease", asy
     }
     expect(inFlight).toHaveLength(commands);
   }
+});
+
+describe("the limits of the calls that wait for expiry", () => {
+  /** A gate in front of one overdue key, which stays until the test removes it. */
+  function blocked(wallClock: boolean) {
+    const clock = new VirtualClock();
+    const leases = [{ id: 1 }];
+    const driver = {
+      time: { clock, nowMs: () => clock.nowMs() },
+      options: { requestTimeoutMs: 100, retryAfterMs: 7 },
+      counters: { expiryWaits: 0, rateLimited: 0 },
+      leads: true,
+      blockEndedMs: () => Number.NEGATIVE_INFINITY,
+      checkServing: () => undefined,
+    };
+    const store = { findOverdue: () => ({ leases, isComplete: true }), rangesOf: () => [] };
+    const gate = new ExpiryGate({ driver, store, urgent: { remove: () => false } });
+    const read = (options = {}) =>
+      gate.removed(() => [], [{ wallClock }], new CallDeadline(driver, options));
+    const write = async () => gate.hold(utf8("command"), undefined, async () => "proposed");
+    return { clock, driver, leases, read, write };
+  }
+
+  it.each([
+    { call: "read", wallClock: true, limit: 10_000, beyond: "RATE_LIMITED rejected" },
+    { call: "read", wallClock: false, limit: 10_000, beyond: "resolved" },
+    { call: "write", wallClock: true, limit: 1_024, beyond: "RATE_LIMITED rejected" },
+  ])("apply to $limit $call calls at a time (wall clock: $wallClock)", async (given) => {
+    const bed = blocked(given.wallClock);
+    // The virtual clock is slow with this many timers.
+    const timers: (() => void)[] = [];
+    bed.clock.setTimer = (_, callback) => ({ id: timers.push(callback), cancel: () => undefined });
+    for (const round of [1, 2]) {
+      const calls = Array.from({ length: given.limit + 1 }, () => follow(bed[given.call]()));
+      await bed.clock.advance(0);
+      expect(calls.slice(-2).map((state) => outcomeOf(state()))).toEqual(["pending", given.beyond]);
+      expect(bed.driver.counters).toEqual({
+        expiryWaits: round * given.limit,
+        rateLimited: given.wallClock ? round : 0,
+      });
+      const lease = bed.leases.pop()!;
+      for (const fire of timers.splice(0)) fire();
+      await bed.clock.advance(0);
+      expect(outcomeOf(calls[0]!())).toBe("resolved");
+      bed.leases.push(lease);
+    }
+  });
+
+  it("leave a read half of its time if the key has a TTL", async () => {
+    const { clock, read } = blocked(false);
+    const state = follow(read({ timeoutMs: 1_000 }));
+    await clock.advance(400);
+    expect(outcomeOf(state())).toBe("pending");
+    await clock.advance(100);
+    expect(outcomeOf(state())).toBe("resolved");
+  });
+
+  it.each([
+    { leads: true, says: "still removing expired keys" },
+    { leads: false, says: "the leader has not removed it" },
+  ])("fail a read at its deadline: $says", async ({ leads, says }) => {
+    const { clock, driver, read } = blocked(true);
+    driver.leads = leads;
+    const failed = read().catch((error) => error);
+    await clock.advance(100);
+    const error = { code: "CLUSTER_UNAVAILABLE", message: expect.stringContaining(says) };
+    expect(await failed).toMatchObject(error);
+  });
+
+  it("end a read when it is aborted, or when the node stops serving", async () => {
+    const { clock, driver, read } = blocked(false);
+    const abort = new AbortController();
+    const ended = Promise.allSettled([read({ signal: abort.signal }), read()]);
+    abort.abort(new Error("aborted"));
+    driver.checkServing = () => expect.unreachable("closed");
+    await clock.advance(1);
+    expect((await ended).map(({ reason }) => reason?.message)).toEqual([
+      "aborted",
+      expect.stringContaining("closed"),
+    ]);
+  });
 });

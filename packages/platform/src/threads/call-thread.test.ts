@@ -1,4 +1,8 @@
+import { once } from "node:events";
+import fs from "node:fs";
+import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { scratch } from "../../test/scratch.js";
 import { type Call, CallThread } from "./call-thread.js";
 
 /** Starts a real thread, and resolves once it takes calls. */
@@ -42,5 +46,46 @@ describe("a thread that dies", () => {
     expect(outcomes).toMatchObject([
       { code: "EIO", message: `the thread died during stat: ${cause}`, cause: failures[0] },
     ]);
+  });
+});
+
+describe("CallThread", () => {
+  it("transfers only the given range, in one call after another", async () => {
+    const { thread, outcomes, send } = await startThread();
+    const fd = fs.openSync(join(scratch(), "file"), "w+");
+    onTestFinished(() => fs.closeSync(fd));
+    const [source, target] = [Buffer.from("abcdef"), Buffer.from("........")];
+    const durations: number[] = [];
+    const speed = { wrote: (tookMs: number) => durations.push(tookMs) };
+    for (const [name, args, more] of [
+      ["write", [fd, source, 0, 6, 0], {}],
+      ["write", [fd, source, 1, 2, 4], { speed }],
+      ["read", [fd, target, 1, 6, 2], {}],
+      ["read", [2 ** 30, target, 0, 1, 0], {}],
+    ] as const) {
+      send(name, [...args], more);
+      thread.poll(60_000);
+    }
+    expect(outcomes).toMatchObject([6, 2, 4, { code: "EBADF", syscall: "read" }]);
+    expect([`${source}`, `${target}`, durations.length]).toEqual(["abcdef", ".cdbc...", 1]);
+  });
+
+  it("takes the next call after one that cannot be sent", async () => {
+    const { thread, outcomes, send } = await startThread();
+    expect(() => send("exists", [() => undefined])).toThrow("could not be cloned");
+    send("exists", ["."]);
+    expect(() => send("exists", ["."])).toThrow("busy thread");
+    expect(() => thread.close()).toThrow("during a call");
+    thread.poll(60_000);
+    expect(outcomes).toEqual([true]);
+  });
+
+  it("ends its thread when it is closed, and reports no failure", async () => {
+    const started = once(process, "worker");
+    const { thread, failures } = await startThread();
+    const [worker] = await started;
+    thread.close();
+    await once(worker, "exit");
+    expect(failures).toEqual([]);
   });
 });

@@ -122,6 +122,104 @@ describe("ThreadPool", () => {
     expect({ fallen, failures }).toEqual({ fallen: ["rename", "rename"], failures: ["EMFILE"] });
     expect([...threads[2]!.tasks]).toEqual([2]);
   });
+
+  it("gives the tasks and the waiting calls of a dead thread to the next one", async () => {
+    const { pool, clock, threads, run, running, fallen, failures } = heldPool();
+    const end = pool.repeat({ source: "kept", data: 0 });
+    for (const name of "abc") run(name, "log");
+    await clock.advance(5);
+    threads[1]!.free();
+    threads[0]!.listener.onFailure(new Error("first"));
+    await clock.advance(5_000);
+    expect([threads.length, [...threads[1]!.tasks], failures]).toEqual([2, [1], []]);
+    threads[1]!.free();
+    expect(running()[1]).toBe("c");
+    end();
+    expect(threads[1]!.tasks.size).toBe(0);
+
+    run("d", "log");
+    threads[1]!.listener.onFailure(new Error("second"));
+    expect({ fallen, failures }).toEqual({ fallen: ["d"], failures: ["second"] });
+    expect(pool.isIdle).toBe(true);
+  });
+
+  it("tells each holder once if no thread can start, and tries again at each sweep", async () => {
+    const clock = new ManualClock();
+    const events: string[] = [];
+    const pool = new ThreadPool({
+      growAfterMs: [],
+      fallBack: ({ name }) => events.push(name),
+      startThread() {
+        events.push("start");
+        throw new Error("no threads");
+      },
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+    });
+    const releases = ["a", "b"].map((name) => pool.hold(() => events.push(name)));
+    pool.run({ name: "rename" } as Call);
+    await clock.advance(2 * SWEEP_INTERVAL_MS);
+    for (const release of releases) release();
+    await clock.advance(2 * SWEEP_INTERVAL_MS);
+    expect(events).toEqual(["start", "a", "b", "rename", "start", "start"]);
+    expect(pool.isCold).toBe(true);
+  });
+
+  it("rejects a call that cannot be sent, and sends the next one", () => {
+    const { pool, threads, run, running } = heldPool();
+    const errors: unknown[] = [];
+    run("first");
+    pool.run({ module: "fs", name: "bad", reject: (error) => errors.push(error) } as Call);
+    run("next");
+    expect(pool.isIdle).toBe(false);
+    threads[0]!.send = (call) => {
+      if (call.name === "bad") throw new Error("cannot be cloned");
+      threads[0]!.call = call;
+    };
+    threads[0]!.free();
+    expect([errors, running(), pool.isIdle]).toMatchObject([
+      [{ message: "cannot be cloned" }],
+      ["next"],
+      false,
+    ]);
+  });
+
+  it("keeps its thread for the last holder, and starts another for a later one", async () => {
+    const { pool, clock, threads, release } = heldPool();
+    const closed = () => threads.map(({ isClosed }) => isClosed);
+    const releaseSecond = pool.hold(expect.unreachable);
+    release();
+    release();
+    await clock.advance(3 * SWEEP_INTERVAL_MS);
+    expect(closed()).toEqual([false]);
+    releaseSecond();
+    await clock.advance(GRACE_MS);
+    pool.hold(expect.unreachable);
+    expect([closed(), pool.isCold]).toEqual([[true, false], true]);
+  });
+
+  it("keeps a thread that nothing holds for as long as it is used", async () => {
+    const { clock, threads, run, release } = heldPool();
+    release();
+    for (const waitMs of [GRACE_MS, SWEEP_INTERVAL_MS, SWEEP_INTERVAL_MS]) {
+      run("stat");
+      threads[0]!.free();
+      await clock.advance(waitMs);
+    }
+    expect(threads).toMatchObject([{ isClosed: false }]);
+    await clock.advance(SWEEP_INTERVAL_MS);
+    expect(threads).toMatchObject([{ isClosed: true }]);
+  });
+
+  it("blocks for a queued call through the calls before it", () => {
+    const { pool, threads, run, running } = heldPool();
+    const awaited = { module: "fs", name: "awaited" } as Call;
+    run("first");
+    pool.run(awaited);
+    run("later");
+    threads[0]!.poll = () => threads[0]!.free();
+    pool.wait(awaited, 60_000);
+    expect(running()).toEqual(["later"]);
+  });
 });
 
 it("callAsync takes undefined for success, as Bun reports it", async () => {
