@@ -10,6 +10,7 @@ import {
 } from "./tidy/checkout.js";
 import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.js";
 import { findUndocumented } from "./tidy/doc-rules.js";
+import { findUnsafeStats } from "./tidy/file-status.js";
 import { findStrayLaunchers, findWorkspaceImports, SHADOWING_MANIFESTS } from "./tidy/harness.js";
 import {
   findCycles,
@@ -87,6 +88,15 @@ describe("the sources of this checkout", () => {
     expectNone(files.flatMap(findPlatformChecks));
     const check = sourceFile("packages/rpc/src/a.ts", "const name = process.platform;");
     expect(findPlatformChecks(check)).toHaveLength(1);
+  });
+
+  it("read the status of files only in ways that leave the application's imports alone", () => {
+    expectNone(files.flatMap(findUnsafeStats));
+    const unsafe = `import { lstat } from "node:fs";
+      import { open, rm, stat } from "node:fs/promises";
+      fs.lstatSync(path); rmSync(path); fstatSync(fd);`;
+    const found = findUnsafeStats(sourceFile("packages/rpc/src/a.ts", unsafe));
+    expect(found.map(({ line }) => line)).toEqual([1, 2, 3, 3]);
   });
 
   it("start nodes only through tools/harness, and test and measure the build in lib/", () => {

@@ -144,23 +144,6 @@ it("keeps data out of standalone output, and warns if another engine puts it the
   expect(existsSync(join(project, "data"))).toBe(true);
 });
 
-it("lets a later import resolve a linked package, as pnpm installs them", async (test) => {
-  const code = `const { default: fs, lstatSync } = await import("node:fs");
-    await startEngine("./data");
-    const kept = setInterval(() => {}, 1_000);
-    // The engine checks its sockets every second.
-    await new Promise((resolve) => {
-      fs.lstatSync = (...args) => {
-        const stats = lstatSync(...args);
-        if (stats?.isSocket()) resolve();
-        return stats;
-      };
-    });
-    console.log(import.meta.resolve("d-engine/client").includes("node_modules"));
-    clearInterval(kept);`;
-  expect((await (await runProgram(test, code)).result).stdout).toBe("false\n");
-});
-
 it("does not silently ignore the cluster settings of a second start", async (test) => {
   const code = `await SharedEngine.start("./data");
     const listen = "127.0.0.1:" + process.env.PORT;

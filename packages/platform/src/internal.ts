@@ -12,6 +12,7 @@ export {
   writeLone,
 } from "./threads/file-calls.js";
 export { descriptors, files, type SmallFile } from "./threads/files.js";
+export { filesSync } from "./threads/files-sync.js";
 export { TASK_INTERVAL_MS } from "./threads/thread-program.js";
 export { CERTIFICATE_FILE, KEY_FILE, pemText } from "./user-files/pem-formats.js";
 export {

@@ -1,13 +1,14 @@
-import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { EngineError } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 
 /** Creates or replaces a file in one step. Only the owner can read it, or any folder that is new. */
 export function writePrivateFile(path: string, text: string): void {
   const partial = `${path}.partial`;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    rmSync(partial, { force: true });
+    filesSync.rm(partial, { force: true });
     writeFileSync(partial, text, { flag: "wx", mode: 0o600, flush: true });
     renameSync(partial, path);
   } catch (cause) {

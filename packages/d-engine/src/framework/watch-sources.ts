@@ -1,5 +1,6 @@
-import { type FSWatcher, lstatSync, readdirSync, watch } from "node:fs";
+import { type FSWatcher, readdirSync, watch } from "node:fs";
 import { join, sep } from "node:path";
+import { filesSync } from "@d-engine/platform/internal";
 
 interface SourceListener {
   readonly onEdit: () => void;
@@ -43,7 +44,7 @@ export function watchSources(
   const add = (folder: string): boolean => {
     try {
       // With `bigint`, a socket does not disturb `import()`; see `hidingSocket`.
-      if (!lstatSync(folder, { bigint: true }).isDirectory()) return false;
+      if (!filesSync.lstat(folder, { bigint: true }).isDirectory()) return false;
       if (watchers.size === foldersMax) throw new RangeError(`more than ${foldersMax} folders`);
       const watcher = watch(folder, { persistent: false }, onChange.bind(undefined, folder));
       watchers.set(folder, watcher.on("error", report));

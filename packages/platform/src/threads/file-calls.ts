@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { realTime } from "@d-engine/core";
 import type { Call, Priority } from "./call-thread.js";
 import type { DiskSpeed } from "./disk-speed.js";
+import { filesSync } from "./files-sync.js";
 import { callAsync, isNode, ThreadPool } from "./thread-pool.js";
 
 /*
@@ -135,7 +136,7 @@ function callBlocking<T>(name: string, args: readonly unknown[]): T {
   const fromMs = realTime.nowMs();
   if (fromMs - recent.fromMs > windowMs) recent = { fromMs, blockedMs: 0 };
   try {
-    return Reflect.apply(Reflect.get(fs, `${name}Sync`), fs, args);
+    return Reflect.apply(Reflect.get(filesSync, name) ?? Reflect.get(fs, `${name}Sync`), fs, args);
   } finally {
     recent.blockedMs += realTime.nowMs() - fromMs;
     if (recent.blockedMs > blockedMsMax) fileThreads.warm();

@@ -1,9 +1,9 @@
 import fs, { type Stats } from "node:fs";
-import { dirname } from "node:path";
 import { isMainThread } from "node:worker_threads";
 import { errnoOf } from "@d-engine/core";
 import { type Priority, TRANSFER_BYTES_MAX } from "./call-thread.js";
 import { diskCall, quickCall } from "./file-calls.js";
+import { filesSync } from "./files-sync.js";
 
 /** A small file, or a directory, that is open for reading. */
 export interface SmallFile {
@@ -15,8 +15,8 @@ export interface SmallFile {
 
 /** The part of `node:fs/promises` that the engine uses, without the thread pool of Node.js. */
 export const files = {
-  stat: (path: string) => quickCall((): Stats => hidingSocket(path, fs.statSync(path))),
-  lstat: (path: string) => quickCall((): Stats => hidingSocket(path, fs.lstatSync(path))),
+  stat: (path: string) => quickCall((): Stats => filesSync.stat(path)),
+  lstat: (path: string) => quickCall((): Stats => filesSync.lstat(path)),
   readdir: (path: string) => quickCall(() => fs.readdirSync(path)),
   realpath: (path: string) => quickCall(() => fs.realpathSync.native(path)),
   /** Only for small files. */
@@ -83,13 +83,4 @@ export const descriptors = {
 
 function lengthOf(bytes: Uint8Array): number {
   return Math.min(bytes.length, TRANSFER_BYTES_MAX);
-}
-
-/**
- * While the last `stat` of a thread has found a socket, `realpathSync` of Node.js 20 does not resolve
- * symbolic links. An `import()` under pnpm would then load a package twice, or miss its dependencies.
- */
-function hidingSocket(path: string, stats: Stats): Stats {
-  if (stats.isSocket()) fs.statSync(dirname(path), { throwIfNoEntry: false });
-  return stats;
 }

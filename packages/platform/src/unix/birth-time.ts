@@ -1,6 +1,6 @@
-import { statSync } from "node:fs";
 import { errnoOf } from "@d-engine/core";
 import type { FileTimes } from "../platform.js";
+import { filesSync } from "../threads/files-sync.js";
 
 /** With `statx`, these have no birth time at all, or have changed since they were created. */
 const references = ["/proc", "/", "/dev"];
@@ -20,7 +20,7 @@ function hasEqualTimes({ birthtimeMs, ctimeMs }: FileTimes): boolean {
 
 function hasOwnBirthTime(path: string): boolean {
   try {
-    return !hasEqualTimes(statSync(path));
+    return !hasEqualTimes(filesSync.stat(path));
   } catch (error) {
     // A sandbox may hide the path, which proves nothing.
     if (errnoOf(error) === undefined) throw error;

@@ -1,5 +1,6 @@
-import { existsSync, realpathSync, statSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { filesSync } from "../threads/files-sync.js";
 
 /** Only frameworks use these names. */
 const frameworkFolder = /^\.(?:next|svelte-kit|nuxt|output|nitro|astro|vinxi)$/;
@@ -19,7 +20,9 @@ export function replacedFolderOf(path: string): string | undefined {
   const output = process.cwd();
   if (!folders.includes(output)) return undefined;
   // A volume that is mounted there outlives the container.
-  return statSync(folders.find(existsSync)!).dev === statSync(output).dev ? output : undefined;
+  return filesSync.stat(folders.find(existsSync)!).dev === filesSync.stat(output).dev
+    ? output
+    : undefined;
 }
 
 /** Returns `path` and its parents, without the root. */

@@ -1,6 +1,7 @@
-import { closeSync, createReadStream, openSync, readSync, statSync } from "node:fs";
+import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { EngineError, errnoOf } from "@d-engine/core";
+import { filesSync } from "../threads/files-sync.js";
 import { pathMistake } from "./typed-path.js";
 import { NotTextError } from "./user-text.js";
 
@@ -99,7 +100,7 @@ function refuseUnreadable(refuse: Refuse, path: string, cause: unknown): never {
 }
 
 function isSpecial(path: string): boolean {
-  const stats = statSync(path);
+  const stats = filesSync.stat(path);
   return !stats.isFile() && !stats.isDirectory();
 }
 

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { closeSync, constants, openSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, constants, openSync, writeFileSync } from "node:fs";
 import { Server, type Socket } from "node:net";
 import { errnoOf, realTime } from "@d-engine/core";
 import type { LocalNet } from "../platform.js";
 import { files } from "../threads/files.js";
+import { filesSync } from "../threads/files-sync.js";
 import { whenFree } from "./busy-files.js";
 import { openUnshared } from "./open-unshared.js";
 import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.js";
@@ -78,7 +79,7 @@ class SocketFileServer extends Server {
     this.#file = undefined;
     closeSync(fd);
     try {
-      rmSync(path, { force: true });
+      filesSync.rm(path, { force: true });
     } catch (error) {
       // A file that stays behind is a dead socket, which the next lock holder removes.
       if (errnoOf(error) === undefined) throw error;

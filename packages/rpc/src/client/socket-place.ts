@@ -1,5 +1,6 @@
-import { lstatSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { thisPlatform } from "@d-engine/platform";
+import { filesSync } from "@d-engine/platform/internal";
 
 const scheme = "unix:";
 
@@ -12,7 +13,7 @@ export function socketPlace(endpoint: string): string {
   if (thisPlatform().socketsAreFiles) return endpoint;
   const path = endpoint.slice(scheme.length);
   try {
-    if (!lstatSync(path).isFile()) return endpoint;
+    if (!filesSync.lstat(path).isFile()) return endpoint;
     return scheme + (readFileSync(path, "utf8").trimEnd() || path);
   } catch {
     // No process is listening right now. The connection attempt will report that.

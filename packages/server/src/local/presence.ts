@@ -1,5 +1,6 @@
-import { closeSync, constants, openSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, constants, openSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { filesSync } from "@d-engine/platform/internal";
 import { isDead, type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
 import {
   atExit,
@@ -126,7 +127,7 @@ export class Presence {
     const socket = this.#guest + guestEnding;
     removeSocketSync(this.#resolve(socket));
     if (this.#leases.size > 0) replaceFileSync(socket, "", pinned);
-    else rmSync(this.#resolve(this.#guest + leasesEnding), { force: true });
+    else filesSync.rm(this.#resolve(this.#guest + leasesEnding), { force: true });
   }
 
   #rewrite(): void {

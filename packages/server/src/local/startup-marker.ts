@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { type Clock, sleep } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 import type { LocalSystem } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
 
@@ -29,7 +30,7 @@ export class StartupMarker {
   }
 
   remove(): void {
-    if (this.#count > 0) bestEffort(() => rmSync(this.#path, { force: true }));
+    if (this.#count > 0) bestEffort(() => filesSync.rm(this.#path, { force: true }));
   }
 }
 

@@ -1,5 +1,5 @@
-import { lstatSync, rmSync } from "node:fs";
 import { EngineError } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 import { type HostPort, isSocket, parseHostPort } from "@d-engine/rpc";
 import type { Http2Port } from "./http2/http2-port.js";
 import { usableListenAddress } from "./listen-address.js";
@@ -32,7 +32,7 @@ export async function bindListener(server: Http2Port, { listen, tls }: Listener)
   if (!isSocket(listen)) return void (await bind(server, listen, tls));
   const path = listen.slice("unix:".length);
   try {
-    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) rmSync(path);
+    if (filesSync.lstat(path, { throwIfNoEntry: false })?.isSocket()) filesSync.rm(path);
     await server.listen({ path }, tls);
   } catch (cause) {
     const message = `cannot listen on the socket ${path}: ${(cause as Error).message}`;

@@ -1,4 +1,5 @@
-import { lchownSync, statSync } from "node:fs";
+import { lchownSync } from "node:fs";
+import { filesSync } from "@d-engine/platform/internal";
 import { bestEffort } from "./at-exit.js";
 
 export interface DataOwner {
@@ -17,7 +18,7 @@ export interface DataOwner {
 export function ownerBesidesRoot(...paths: readonly string[]): DataOwner | undefined {
   if (process.geteuid?.() !== 0) return undefined;
   for (const path of paths) {
-    const stats = statSync(path, { throwIfNoEntry: false });
+    const stats = filesSync.stat(path, { throwIfNoEntry: false });
     if (stats === undefined) continue;
     return stats.uid === 0 ? undefined : { uid: stats.uid, gid: stats.gid };
   }

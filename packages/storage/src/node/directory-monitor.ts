@@ -1,6 +1,5 @@
-import { statSync } from "node:fs";
 import { EngineError, isEngineError, type Logger, type Timer } from "@d-engine/core";
-import { keepFileThread } from "@d-engine/platform/internal";
+import { filesSync, keepFileThread } from "@d-engine/platform/internal";
 import { LOCK_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { DirectoryLock, WatchedStore } from "../file-system.js";
@@ -146,7 +145,8 @@ export class DirectoryMonitor implements DirectoryLock {
       else this.#identity.assertUnchanged();
       files.assertLogLinked();
       for (const path of this.#store?.snapshotFiles() ?? []) {
-        const isThere = statSync(directory.resolve(path), { throwIfNoEntry: false }) !== undefined;
+        const isThere =
+          filesSync.stat(directory.resolve(path), { throwIfNoEntry: false }) !== undefined;
         if (!isThere) throw lostError(path, { kind: "deleted" });
       }
     } catch (error) {
@@ -159,7 +159,7 @@ export class DirectoryMonitor implements DirectoryLock {
     const { directory, files, logger } = this.#setup;
     const lockDirectory = `${directory.path}/${LOCK_NAME}`;
     try {
-      const hasFolder = statSync(directory.resolve(lockDirectory), { throwIfNoEntry: false });
+      const hasFolder = filesSync.stat(directory.resolve(lockDirectory), { throwIfNoEntry: false });
       if (!hasFolder) await files.mkdir(lockDirectory);
       const state = await this.#lock.restore();
       if (this.#released !== undefined) return;

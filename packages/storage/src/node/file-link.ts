@@ -1,5 +1,6 @@
-import { type BigIntStats, fstatSync, readlinkSync, statSync } from "node:fs";
+import { type BigIntStats, fstatSync, readlinkSync } from "node:fs";
 import { thisPlatform } from "@d-engine/platform";
+import { filesSync } from "@d-engine/platform/internal";
 import { errnoOf, isMissing } from "../storage-errors.js";
 
 /** Describes why an open file is no longer at its path. */
@@ -33,7 +34,7 @@ export class FileLink {
     const { hasProc, pinsByDescriptor } = thisPlatform();
     // Some versions of Node.js for Windows report different devices for a path and a descriptor.
     this.#isPinned = fd !== undefined && pinsByDescriptor;
-    this.id = idOf(this.#isPinned ? fstatSync(fd!, asBigInt) : statSync(path, asBigInt));
+    this.id = idOf(this.#isPinned ? fstatSync(fd!, asBigInt) : filesSync.stat(path, asBigInt));
     const target = fd !== undefined && hasProc ? this.#read() : undefined;
     // If the file is already gone from its path, later checks must use the slow method.
     this.#target = target !== undefined && this.check() === undefined ? target : undefined;
@@ -59,7 +60,7 @@ export class FileLink {
     // Windows may keep the name of a deleted file for as long as it is open.
     if (!this.#isPinned && this.#isUnlinked()) return { kind: "deleted" };
     try {
-      if (idOf(statSync(this.#path, asBigInt)) === this.id) return undefined;
+      if (idOf(filesSync.stat(this.#path, asBigInt)) === this.id) return undefined;
     } catch (error) {
       if (errnoOf(error) === undefined) throw error;
       // For example, EACCES after the program has dropped its privileges.

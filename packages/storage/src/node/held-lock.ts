@@ -1,6 +1,7 @@
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { KernelLock } from "@d-engine/platform";
+import { filesSync } from "@d-engine/platform/internal";
 import type { DirectoryLock } from "../file-system.js";
 import { HOLDER_NAME } from "./holder-record.js";
 import type { LocalSystem } from "./local-system.js";
@@ -81,6 +82,6 @@ export function removeHolderSync(lockSocket: string): void {
   if (!existsSync(lockSocket)) return;
   const directory = dirname(lockSocket);
   removeSocketSync(`${directory}/${HOST_SOCKET_NAME}`);
-  rmSync(`${directory}/${HOLDER_NAME}`, { force: true });
+  filesSync.rm(`${directory}/${HOLDER_NAME}`, { force: true });
   removeSocketSync(lockSocket);
 }

@@ -1,7 +1,8 @@
-import { lstatSync, readFileSync, rmdirSync, rmSync } from "node:fs";
+import { readFileSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as path from "node:path";
 import { EngineError } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { fitsSocket } from "./socket-path.js";
@@ -92,11 +93,11 @@ export async function socketBehind(
 
 /** Removes one of this process's sockets at exit, including the target of a pointer file. */
 export function removeSocketSync(name: string): void {
-  const isPointer = lstatSync(name, { throwIfNoEntry: false })?.isFile() === true;
+  const isPointer = filesSync.lstat(name, { throwIfNoEntry: false })?.isFile() === true;
   const socket = isPointer ? readFileSync(name, "utf8").trimEnd() : "";
-  rmSync(name, { force: true });
+  filesSync.rm(name, { force: true });
   if (!isOurSocket(socket)) return;
-  rmSync(socket, { force: true });
+  filesSync.rm(socket, { force: true });
   rmdirSync(path.dirname(socket));
 }
 

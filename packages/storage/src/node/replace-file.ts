@@ -1,5 +1,6 @@
-import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { thisPlatform } from "@d-engine/platform";
+import { filesSync } from "@d-engine/platform/internal";
 import type { PinnedPaths } from "./local-system.js";
 
 /**
@@ -15,7 +16,7 @@ export function replaceFileSync(
   const resolve = (name: string): string => pinned?.resolve(name) ?? name;
   const unfinished = `${path}.tmp`;
   // Root may have been killed before changing the owner of an earlier temporary file.
-  rmSync(resolve(unfinished), { force: true });
+  filesSync.rm(resolve(unfinished), { force: true });
   writeFileSync(resolve(unfinished), text, { mode, flag: "wx" });
   pinned?.adopt(unfinished);
   thisPlatform().whenFreeSync(() => renameSync(resolve(unfinished), resolve(path)));

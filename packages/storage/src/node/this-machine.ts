@@ -1,5 +1,6 @@
-import { lstatSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { hostname, uptime } from "node:os";
+import { filesSync } from "@d-engine/platform/internal";
 import { errnoOf, isResourceShortage } from "../storage-errors.js";
 import { bestEffort } from "./at-exit.js";
 import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
@@ -41,7 +42,7 @@ function markerId(markerPath: string): string | undefined {
   let id: string | undefined;
   bestEffort(() => mkdirSync(markerPath));
   bestEffort(() => {
-    const { ino, mtimeNs } = lstatSync(markerPath, { bigint: true });
+    const { ino, mtimeNs } = filesSync.lstat(markerPath, { bigint: true });
     id = `${ino}-${mtimeNs}`;
   });
   return id;

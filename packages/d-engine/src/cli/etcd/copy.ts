@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
 import { withTemporaryFile } from "@d-engine/backup/internal";
 import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
@@ -14,6 +14,7 @@ import {
   readEtcdState,
   snapshotPieces,
 } from "@d-engine/etcd";
+import { filesSync } from "@d-engine/platform/internal";
 import { isSocket } from "@d-engine/rpc";
 import {
   ENGINE_DEFAULTS,
@@ -144,7 +145,7 @@ async function verifyChecksum(path: string): Promise<string> {
 export function withFile<Result>(path: string, use: (file: FileBytes) => Result): Result {
   const file = reading(path, () => {
     // Opening a pipe would block, and the reader needs random access.
-    if (statSync(path).isFile()) return openSync(path, "r");
+    if (filesSync.stat(path).isFile()) return openSync(path, "r");
     throw new Error(
       "not a regular file; pass a snapshot, or member/snap/db of etcd's data directory",
     );

@@ -1,6 +1,7 @@
 import * as fs from "node:fs";
 import { STANDBY_CREDIT, type Standby, type StandbyRenewal } from "@d-engine/client/internal";
 import type { Timer } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
 import { BusyHost } from "./busy-host.js";
@@ -127,5 +128,6 @@ export class DirectoryStandby implements Standby {
 
 /** If this fails, the host removes the file when the lease ends. */
 function removeIfWritten({ path, untilMs }: RenewalFile): void {
-  if (Atomics.exchange(untilMs, 1, 0n) !== 0n) bestEffort(() => fs.rmSync(path, { force: true }));
+  if (Atomics.exchange(untilMs, 1, 0n) !== 0n)
+    bestEffort(() => filesSync.rm(path, { force: true }));
 }

@@ -1,5 +1,6 @@
-import { readFileSync, rmSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import type { Clock, Timer } from "@d-engine/core";
+import { filesSync } from "@d-engine/platform/internal";
 import { bestEffort, errnoOf } from "@d-engine/storage/internal";
 
 export interface RenewalReaderSetup {
@@ -57,7 +58,7 @@ export class RenewalReader {
       bestEffort(() => {
         if (!exists(id)) {
           this.#seen.delete(id);
-          rmSync(pathOf(id), { force: true });
+          filesSync.rm(pathOf(id), { force: true });
         } else if (this.#read(id) !== undefined) this.#follow(id, intervalMs);
       });
     };
@@ -68,7 +69,7 @@ export class RenewalReader {
 function textOf(path: string): string | undefined {
   try {
     // Most leases have no file, and an exception for each would slow down a mass expiry.
-    return statSync(path, { throwIfNoEntry: false }) && readFileSync(path, "latin1");
+    return filesSync.stat(path, { throwIfNoEntry: false }) && readFileSync(path, "latin1");
   } catch (error) {
     if (errnoOf(error) === "ENOENT" || errnoOf(error) === "ENOTDIR") return undefined;
     throw error;

@@ -1,8 +1,7 @@
 import type * as Fs from "node:fs";
-import { rmSync } from "node:fs";
 import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
 import { realTime, type Timer } from "@d-engine/core";
-import { fileThreads, TASK_INTERVAL_MS } from "@d-engine/platform/internal";
+import { filesSync, fileThreads, TASK_INTERVAL_MS } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
 import { type RenewalFile, renewInFile, writeTime } from "./renewal-file.js";
@@ -78,7 +77,7 @@ export class StandbyThread {
     Atomics.store(this.#state, 1, BigInt(isHonored()));
     const wasLoneHost = Atomics.exchange(this.#state, 2, BigInt(isLoneHost())) === 1n;
     if (wasLoneHost && nowMs - lastMs >= timing.blockedMs)
-      bestEffort(() => rmSync(busyPath, { force: true }));
+      bestEffort(() => filesSync.rm(busyPath, { force: true }));
     this.#timer = nodeClock.setTimer(timing.intervalMs, () => this.#beat());
   }
 }

@@ -1,5 +1,4 @@
-import { statSync } from "node:fs";
-import { type FileFormat, pemText, readUserFileSync } from "@d-engine/platform/internal";
+import { type FileFormat, filesSync, pemText, readUserFileSync } from "@d-engine/platform/internal";
 import { type DerElement, decodeDer, TAG } from "../../../certificates/der.js";
 
 /**
@@ -17,7 +16,7 @@ export class RevocationList {
 
   /** Returns the revoked serial numbers. Throws if the file is unreadable or malformed. */
   serials(): ReadonlySet<bigint> {
-    const { ctimeNs, size, ino } = statSync(this.path, { bigint: true });
+    const { ctimeNs, size, ino } = filesSync.stat(this.path, { bigint: true });
     const stamp = `${ctimeNs} ${size} ${ino}`;
     if (this.#read?.stamp !== stamp) {
       this.#read = { stamp, serials: readUserFileSync(this.path, listFile) };

@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { filesSync } from "@d-engine/platform/internal";
 import { issueCertificate } from "../../../certificates/issue-certificate.js";
 
 const dayMs = 24 * 3_600_000;
@@ -19,7 +20,7 @@ export function selfSignedFiles(
   const { cert, key } = issueCertificate({ use: "node", hosts, years });
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   // The certificate appears last and in one step, so a crash cannot leave a mismatched pair.
-  rmSync(files.cert, { force: true });
+  filesSync.rm(files.cert, { force: true });
   writeFileSync(files.key, key, { mode: 0o600, flush: true });
   writeFileSync(`${files.cert}.new`, cert, { flush: true });
   renameSync(`${files.cert}.new`, files.cert);
