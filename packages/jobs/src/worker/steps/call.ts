@@ -29,6 +29,8 @@ export class Call {
   outcome: Ended | undefined;
   /** Grows whenever the handler awaits the promise. */
   awaits = 0;
+  /** Its round of `Refusals`. */
+  round = 0;
   /** The signal of a step's latest attempt. */
   signal: LazySignal | undefined;
 

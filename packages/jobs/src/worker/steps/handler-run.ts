@@ -9,6 +9,7 @@ import type { Emitter } from "./emitter.js";
 import { Journal } from "./journal.js";
 import { OpenWaits, type Wait } from "./open-waits.js";
 import { Pauser } from "./pauser.js";
+import { Refusals } from "./refusals.js";
 import { ReplayCheck } from "./replay-check.js";
 import { ReplayOrder } from "./replay-order.js";
 import { reviewEnd } from "./review-end.js";
@@ -83,6 +84,7 @@ export class HandlerRun {
   progress = 0;
   readonly #setup: RunSetup;
   readonly #scheduler = new Scheduler(this);
+  readonly #refusals = new Refusals(this);
   #loading: Promise<void> | undefined;
   #loadedAt = 0;
   /** Whether the handler is still in the microtasks that its start or the last outcome has set off. */
@@ -139,6 +141,7 @@ export class HandlerRun {
       this.#onAwaited,
     );
     call.enclosure = enclosure;
+    call.round = this.#refusals.round;
     call.followsFinalFailure = this.hasFinalFailure && isFinalFailure(this.lastDelivered!);
     const otherPath = this.check?.checkCall(call);
     if (otherPath !== undefined) this.fail(otherPath);
@@ -155,7 +158,7 @@ export class HandlerRun {
       this.advanceSoon();
     } else {
       this.pauser.onContinued();
-      if (this.state === "ended" || enclosure !== undefined)
+      if ((this.state === "ended" || enclosure !== undefined) && this.#refusals.count(call))
         call.promise.fail(overError(this.port.attempt.id));
     }
     return call.promise as Promise<unknown> as Promise<never>;
@@ -239,6 +242,7 @@ export class HandlerRun {
   deliver(call: Call): void {
     this.order.onDelivered(call);
     this.check?.onDelivered();
+    this.#refusals.onDelivered();
     this.#setup.emitter?.settle();
     this.lastDelivered = this.lastGiven = call;
     // The handler undoes its work after a cancellation too.
@@ -343,7 +347,7 @@ export class HandlerRun {
     } catch (error) {
       this.#rest(call);
       if (this.state === "abandoned") this.#unwind(call);
-      else this.#resolve(call, { error });
+      else this.#refuse(call, error);
     }
   }
 
@@ -405,7 +409,13 @@ export class HandlerRun {
   #unwind(call: Call): void {
     if (this.state === "ended" && call.outcome !== undefined) return;
     if (call.enclosure !== undefined || this.task.isHolding)
-      this.#resolve(call, { error: overError(this.port.attempt.id) });
+      this.#refuse(call, overError(this.port.attempt.id));
+  }
+
+  /** Rejects a call, unless the handler only catches the error and calls again. Then the run ends with it. */
+  #refuse(call: Call, error: unknown): void {
+    if (this.#refusals.count(call)) this.#resolve(call, { error });
+    else this.fail(error);
   }
 
   #onNotice(): void {

@@ -99,7 +99,7 @@ async function save(run: HandlerRun, call: Call, step: StepArguments, returned: 
 /** Gives the handler the original error of a step without `attempts`. */
 function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
   // The outer step stores its own outcome.
-  if (call.entry.within) throw thrown;
+  if (call.entry.within) return run.settle(call, { error: thrown });
   const error = storeError(thrown);
   try {
     run.journal.spend(JSON.stringify(error).length, call.name);
