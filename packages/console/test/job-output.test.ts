@@ -67,6 +67,7 @@ describe("the output on a job's page", () => {
     const { client, jobs } = await testQueue();
     jobs.work((job) => {
       for (let at = 0; at < 42; at++) job.emit(String(at).padEnd(50_000));
+      job.emit(Buffer.from("42"));
     });
     const { id } = await jobs.add(null);
     await jobs.result(id);
@@ -78,7 +79,11 @@ describe("the output on a job's page", () => {
     };
     const first = await read();
     expect(first).toMatchObject({ values: [36, 37, 38, 39], isCut: true, more: true });
-    expect(await read(first.next)).toMatchObject({ values: [40, 41], isCut: false, more: false });
+    expect(await read(first.next)).toMatchObject({
+      values: [40, 41, 42],
+      isCut: false,
+      more: false,
+    });
     await jobs.remove(id);
     expect(await read()).toMatchObject({ values: [], more: false });
   });

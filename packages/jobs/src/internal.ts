@@ -49,3 +49,4 @@ export { selectJobs } from "./inspect/scan/scan-records.js";
 export { searchJobs } from "./inspect/scan/search-jobs.js";
 export { queueNames } from "./store/queue-names.js";
 export { type QueueSummary, readQueues } from "./store/read-queues.js";
+export { outputText } from "./worker/output/output-values.js";

@@ -98,7 +98,6 @@ it(
         job.progress(n);
         await bed.cluster.advance(1);
       }
-      expect(() => job.progress("x".repeat(5_000))).toThrow("the limit is 4096");
     });
     await bed.jobs.add(null);
     const reports = [];
@@ -174,4 +173,12 @@ it("lets the process exit once the engine has closed, even if a follower was lef
   expect(holds.size).toBeGreaterThan(0);
   await engine.close();
   expect(holds.size).toBe(0);
+});
+
+it("skips a report of progress that cannot be stored, and warns once", async () => {
+  const { jobs, until, warnings } = await testQueue();
+  jobs.work((job) => [1, "x".repeat(5_000), Number.NaN].forEach(job.progress));
+  const { id } = await jobs.add(null, { attempts: 1 });
+  expect(await until(id, "completed")).toMatchObject({ progress: 1 });
+  expect(warnings).toEqual([expect.stringMatching(/skipped a report.*the limit is 4096/)]);
 });

@@ -272,9 +272,53 @@ describe("the output of a job", () => {
 });
 
 describe("the limits of output", () => {
-  it("refuse a large value, and drop what exceeds 16 MiB in all attempts", async () => {
+  it.each([
+    { name: "text that fills a pipe", text: "1\n".repeat(32_768) },
+    { name: "escaped characters", text: "\u0001".repeat(11_000) },
+    { name: "surrogate pairs", text: `x${"😀".repeat(40_000)}` },
+  ])("split $name into whole characters", async ({ text }) => {
+    const { events, warnings } = await run((job) => job.step("a", ({ emit }) => emit(text)));
+    const values = events.map((event) => event.value);
+    expect(values.length).toBeGreaterThan(1);
+    expect(values.map((value) => Buffer.from(value).toString()).join("")).toBe(text);
+    for (const value of values)
+      expect(Buffer.byteLength(JSON.stringify(value))).toBeLessThanOrEqual(65_536);
+    expect(warnings).toEqual([]);
+  });
+
+  it("split bytes without loss, and store them once in spite of a replay", async () => {
+    const bytes = Uint8Array.from(numbers(70_000), (at) => 255 - (at % 157));
+    const { events } = await run(
+      async (job) => {
+        for (const value of [bytes, bytes.subarray(9, 20), bytes.buffer]) job.emit(value);
+        await job.step("a", () => undefined);
+      },
+      { work: { checkReplay: true } },
+    );
+    expect(Buffer.concat(events.map(({ value }) => Buffer.from(value)))).toEqual(
+      Buffer.concat([bytes, bytes.subarray(9, 20), bytes]),
+    );
+    for (const { value } of events) expect(JSON.stringify(value).length).toBeLessThan(65_536);
+  });
+
+  it("leave a value whole if it fits", async () => {
+    const values = ["x".repeat(65_534), Buffer.alloc(32_000), Buffer.alloc(0), ""];
+    const { events } = await run((job) => values.forEach(job.emit));
+    expect(events.map(({ value }) => value)).toEqual(JSON.parse(JSON.stringify(values)));
+  });
+
+  it("drop a value that cannot be stored, even in a callback, and warn once", async () => {
+    const values = ["a", { large: "x".repeat(65_536) }, "b", 1n, new Map(), "c"];
+    const { lines, warnings, failures } = await run((job) =>
+      job.step("s", ({ emit }) => later(() => values.forEach(emit))),
+    );
+    expect(lines).toEqual(["s:a", "s:(refused)", "s:b", "s:(refused)", "s:c"]);
+    expect(warnings).toEqual([expect.stringMatching(/dropped a value.*the limit is 65536/)]);
+    expect(failures).toEqual([]);
+  });
+
+  it("drop what exceeds 16 MiB in all attempts", async () => {
     const { events, warnings, jobs, id } = await run((job) => {
-      expect(() => job.emit("x".repeat(65_536))).toThrow("the limit is 65536");
       for (const _ of numbers(150)) job.emit("x".repeat(65_000));
       if (job.attempt < 3) throw new Error("no");
     });

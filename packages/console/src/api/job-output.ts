@@ -1,5 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import { type OutputEvent, queue } from "@d-engine/jobs";
+import { outputText } from "@d-engine/jobs/internal";
 import type { Fields } from "../http/read-json.js";
 import type { OutputAnswer, OutputEntry } from "../queue-types.js";
 import { charsOf, outputTail } from "../queues/output-tail.js";
@@ -43,7 +44,8 @@ export async function readJobOutput(
 function entryOf(event: OutputEvent): OutputEntry {
   if (event.kind !== "value") return event;
   const { value, ...place } = event;
-  return typeof value === "string"
-    ? { ...place, kind: "text", text: value }
+  const text = outputText(value);
+  return text !== undefined
+    ? { ...place, kind: "text", text }
     : { ...place, kind: "json", text: JSON.stringify(value) };
 }

@@ -355,7 +355,7 @@ describe("queue output", () => {
           if (job.attempt === 1) throw new Error("again");
         });
         await job.waitFor("seen");
-        job.emit("bye");
+        job.emit(Buffer.from("bye"));
       },
       { onError: () => undefined },
     );
@@ -375,7 +375,7 @@ describe("queue output", () => {
       (await run("output", "talking", "a", "--json")).out.split("\n")[2]!,
     );
     expect(await json("output", "talking", "a", "--after", cursor)).toMatchObject({
-      value: "bye",
+      value: Buffer.from("bye").toJSON(),
       at: time,
     });
     expect((await run("output", "talking", "missing")).code).toBe(3);

@@ -33,21 +33,24 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
   onComplete(write: (tx: Transaction) => unknown): void;
   /**
    * Reports progress, as JSON of up to 4 KiB, to `get`, `follow` and `events`. At most ten reports
-   * are stored per second, and the last one always is.
+   * are stored per second, and the last one always is. It never throws: a value that is too large or is not
+   * JSON is skipped, with a warning.
    *
    * @example
    * job.progress({ done: 40, total: 100 });
-   * @throws EngineError `INVALID_REQUEST` if the value is not JSON or is too large
    */
   progress(value: unknown): void;
   /**
-   * Appends JSON of up to 64 KiB to the job's output, which `queue.output` reads. Values are stored in
+   * Appends text, bytes or JSON to the job's output, which `queue.output` reads. Values are stored in
    * batches, 50 milliseconds apart, and always before the step or the job ends. A replay does not repeat
-   * them. Beyond 16 MiB per job, or in a full store, values are dropped, and readers are notified.
+   * them. Text and bytes beyond 64 KiB of JSON are split into several values. A reader gets the bytes
+   * back with `Buffer.from(event.value)`.
+   *
+   * It never throws. It drops any other value that is too large or is not JSON. It also drops values
+   * beyond 16 MiB per job, and in a full store. Readers are notified, and the worker warns.
    *
    * @example
    * job.emit("resizing 40 images\n");
-   * @throws EngineError `INVALID_REQUEST` if the value is not JSON or is too large
    */
   emit(value: unknown): void;
 }

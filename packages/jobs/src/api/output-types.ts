@@ -26,6 +26,6 @@ export type OutputEvent<Value = unknown> = {
   | { readonly kind: "value"; readonly value: Value }
   /** The code has started over. Earlier values with the same `step` and `cursor >= from` are outdated. */
   | { readonly kind: "restart"; readonly from: string }
-  /** Values are missing here, because the output has reached its limit, or the store refused them. */
+  /** Values are missing here, because the output has reached its limit, or they could not be stored. */
   | { readonly kind: "dropped"; readonly reason: "limit" | "refused" }
 );

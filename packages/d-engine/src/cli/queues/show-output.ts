@@ -1,5 +1,6 @@
 import { EngineError, isEngineError } from "@d-engine/core";
 import { type OutputEvent, queue } from "@d-engine/jobs";
+import { outputText } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { timeCell } from "../listings/table.js";
@@ -54,8 +55,9 @@ function textLine(event: OutputEvent): string {
     return `-- values are missing, because ${why}`;
   }
   const { at, value } = event;
-  const text = typeof value === "string" ? visibleLine(value) : JSON.stringify(value);
-  return `${timeCell(at)}  ${step ?? "-"}  ${text}`;
+  const text = outputText(value);
+  const shown = text === undefined ? JSON.stringify(value) : visibleLine(text);
+  return `${timeCell(at)}  ${step ?? "-"}  ${shown}`;
 }
 
 function jsonLine(event: OutputEvent): string {

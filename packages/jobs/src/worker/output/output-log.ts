@@ -94,7 +94,8 @@ export class OutputLog {
     return cursorOf(this.#token, this.#next);
   }
 
-  #emit({ json, step, place, isExcess }: Emission, at: number, isRefused: boolean): void {
+  #emit(emission: Emission, at: number, isRefused: boolean): void {
+    const { json, step, place, isExcess, isInvalid } = emission;
     // `Emitter` also counts the values that were skipped or refused, so it may reach the limit first.
     if (isExcess) {
       this.#bytes = OUTPUT_BYTES_MAX;
@@ -103,7 +104,7 @@ export class OutputLog {
     if (place !== undefined && !this.#admit(place, at)) return;
     if (step !== undefined && !this.#sources.has(`step/${step}`))
       this.#set(`step/${step}`, { first: this.#cursor });
-    if (!isRefused) {
+    if (!isRefused && !isInvalid) {
       this.#dropping.delete(step);
       this.#append(VALUE, at, step, json);
     } else if (!this.#dropping.has(step)) {

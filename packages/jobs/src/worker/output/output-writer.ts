@@ -40,6 +40,7 @@ export class OutputWriter {
 
   add(activity: OutputActivity): void {
     if (this.#isStopped) return;
+    if (activity.kind === "emitted" && activity.isInvalid) this.hasDropped = true;
     this.#pending.push({ activity, at: this.#store.now() });
     this.#timer ??= this.#store.clock.setTimer(0, () => void this.#tick());
   }

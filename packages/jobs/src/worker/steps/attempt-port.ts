@@ -80,6 +80,8 @@ export interface Emission {
   readonly kind: "emitted";
   readonly json: string;
   readonly step?: string;
+  /** Set in place of a value that cannot be stored. */
+  readonly isInvalid?: true;
   /** Set for the value with which one run exceeds the limit. No more follow. */
   readonly isExcess?: true;
   /** Outside of steps: the outcome before it, whether that is new, and the number of values since. */

@@ -1,14 +1,14 @@
-import { storableJson } from "../../store/prepare-job.js";
-import {
-  OUTPUT_BYTES_MAX,
-  OUTPUT_EVENT_BYTES,
-  OUTPUT_VALUE_BYTES_MAX,
-} from "../../store/stored-output.js";
+import { describeError } from "../../api/job-errors.js";
+import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.js";
+import { outputValues } from "../output/output-values.js";
 import type { AttemptPort, Emission } from "./attempt-port.js";
 import type { Call } from "./call.js";
 import { callbackOrigin } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import type { StepAttempt } from "./working-steps.js";
+
+type Origin = StepAttempt | "handler" | "unknown";
+type Content = Pick<Emission, "json" | "isInvalid">;
 
 /** Finds out which code has emitted a value, in one call of a handler. `OutputLog` decides what to store. */
 export class Emitter {
@@ -18,20 +18,23 @@ export class Emitter {
   #count = 0;
   #isSettled = true;
   #chars = 0;
+  #hasWarned = false;
 
   constructor(port: AttemptPort) {
     this.#port = port;
   }
 
-  /** `run` is unset before the handler's first call. */
+  /** Never throws, because it often runs in an event listener. `run` is unset before the handler's first call. */
   emit(value: unknown, run: HandlerRun | undefined, known?: StepAttempt): void {
-    const json = storableJson(value ?? null, "emit: the value", OUTPUT_VALUE_BYTES_MAX);
     // The worker would drop the value, so a thread or process need not send it.
     if (this.#chars > OUTPUT_BYTES_MAX) return;
     const origin = known ?? (run?.working.count ? this.#findOrigin(run) : "handler");
-    if (origin === "unknown") this.#send({ kind: "emitted", json });
-    else if (origin === "handler") this.#emitOutside(json, run);
-    else if (!origin.isOver) this.#send({ kind: "emitted", json, step: origin.call.name });
+    for (const content of this.#contentsOf(value)) {
+      if (origin === "unknown") this.#send({ kind: "emitted", ...content });
+      else if (origin === "handler") this.#emitOutside(content, run);
+      else if (!origin.isOver) this.#send({ kind: "emitted", ...content, step: origin.call.name });
+      if (this.#chars > OUTPUT_BYTES_MAX) return;
+    }
   }
 
   /** Called when the handler makes a call, gets an outcome or is abandoned. */
@@ -40,12 +43,18 @@ export class Emitter {
     this.#isSettled = true;
   }
 
-  #findOrigin({
-    task,
-    working,
-    isReacting,
-    lastGiven,
-  }: HandlerRun): StepAttempt | "handler" | "unknown" {
+  *#contentsOf(value: unknown): Generator<Content> {
+    try {
+      for (const json of outputValues(value)) yield { json };
+    } catch (error) {
+      if (!this.#hasWarned)
+        this.#port.warn(`job.emit has dropped a value: ${describeError(error).message}`);
+      this.#hasWarned = true;
+      yield { json: "null", isInvalid: true };
+    }
+  }
+
+  #findOrigin({ task, working, isReacting, lastGiven }: HandlerRun): Origin {
     for (const frame of task.frames()) {
       const origin = frame === "task" ? "handler" : working.attemptOf(frame);
       if (origin !== undefined) return origin;
@@ -63,7 +72,7 @@ export class Emitter {
     return "unknown";
   }
 
-  #emitOutside(json: string, run: HandlerRun | undefined): void {
+  #emitOutside(content: Content, run: HandlerRun | undefined): void {
     // The next run will come to this value.
     if (run?.state === "abandoned") return;
     const call = run?.lastGiven;
@@ -72,7 +81,7 @@ export class Emitter {
     const isFresh = call !== undefined && (call.isFresh || call.entry.order === undefined);
     this.#send({
       kind: "emitted",
-      json,
+      ...content,
       place: { after: call?.key ?? "", isFresh, index: this.#count++ },
     });
   }

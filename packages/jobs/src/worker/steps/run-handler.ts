@@ -9,6 +9,7 @@ import {
   isChildJob,
 } from "../../api/argument-checks.js";
 import type { Job, JobHandler, WaitForOptions } from "../../api/handler-types.js";
+import { describeError } from "../../api/job-errors.js";
 import { NEVER } from "../../store/job-record.js";
 import type { CallKind } from "../../store/journal-entry.js";
 import { storableJson } from "../../store/prepare-job.js";
@@ -51,6 +52,7 @@ class Invocation<Data> implements RunSetup {
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
   #isReplaced = false;
+  #hasSkippedProgress = false;
 
   constructor(
     port: AttemptPort<Data>,
@@ -104,6 +106,20 @@ class Invocation<Data> implements RunSetup {
     this.emitter.emit(value, this.#run, step);
   }
 
+  /** Never throws, because it often runs in an event listener. */
+  report(value: unknown): void {
+    let json: string;
+    try {
+      json = storableJson(value ?? null, "the value", progressBytesMax);
+    } catch (error) {
+      if (!this.#hasSkippedProgress)
+        this.port.warn(`job.progress has skipped a report: ${describeError(error).message}`);
+      this.#hasSkippedProgress = true;
+      return;
+    }
+    this.port.report(json);
+  }
+
   addWrite(write: Write): void {
     // A stored step is skipped, and so is any such call inside it.
     const working = this.#run?.working;
@@ -147,9 +163,7 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
       checkOnComplete({ write });
       run.addWrite(write);
     },
-    progress(value) {
-      port.report(storableJson(value ?? null, "progress: the value", progressBytesMax));
-    },
+    progress: (value) => run.report(value),
     emit: (value) => run.emit(value),
     step: (name: string, work: unknown, options?: unknown) =>
       run.begin("step", name, reachStep, { work, options } as StepArguments),
