@@ -1,42 +1,75 @@
 import { spawn } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { expect, onTestFailed, onTestFinished } from "vitest";
 import { nodeBinary } from "./node-binary.mjs";
 import { packRoot } from "./pack-packages.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
+import { userTool } from "./user-tools.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const patiently = { timeout: 120_000 };
 
+const withoutTelemetry = {
+  NEXT_TELEMETRY_DISABLED: "1",
+  NUXT_TELEMETRY_DISABLED: "1",
+  ASTRO_TELEMETRY_DISABLED: "1",
+  ASTRO_DISABLE_UPDATE_CHECK: "true",
+  DO_NOT_TRACK: "1",
+};
+
 export type ExampleServer = Awaited<ReturnType<ExampleApp["serve"]>>;
 
-/** A copy of a framework's example, with d-engine installed from the packed file. */
+/** A framework's project, with d-engine installed from the packed file. */
 export class ExampleApp {
   readonly folder = mkdtempSync(join(tmpdir(), "example-"));
   readonly #env: NodeJS.ProcessEnv;
 
   private constructor(node: string) {
     const settings = { CLEANUP: "* * * * * *", ADMIN_PASSWORD: "secret", DATA_DIR: undefined };
-    this.#env = { ...userEnvironment(node), ...settings, NEXT_TELEMETRY_DISABLED: "1" };
+    this.#env = { ...userEnvironment(node), ...settings, ...withoutTelemetry };
     onTestFinished(() => rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 }));
   }
 
-  static async install(name: string): Promise<ExampleApp> {
+  /** Copies a project from `examples/`. */
+  static async install(name: string, manager: "npm" | "pnpm"): Promise<ExampleApp> {
     const app = new ExampleApp(await nodeBinary(root, 24));
     cpSync(join(root, "examples", name), app.folder, { recursive: true });
-    const archive = await packRoot(root, app.folder);
-    await app.run(`npm install --no-audit --no-fund --prefer-offline esbuild "${archive}"`);
+    await app.#add(manager, ["esbuild"]);
     return app;
   }
 
+  /** Makes a project of these files, with pnpm. */
+  static async create(files: Record<string, string>, packages: string[]): Promise<ExampleApp> {
+    const app = new ExampleApp(await nodeBinary(root, 24));
+    const manifest = { "package.json": '{ "private": true, "type": "module" }' };
+    for (const [name, text] of Object.entries({ ...manifest, ...files })) {
+      mkdirSync(dirname(join(app.folder, name)), { recursive: true });
+      writeFileSync(join(app.folder, name), text);
+    }
+    await app.#add("pnpm", packages);
+    return app;
+  }
+
+  async #add(manager: "npm" | "pnpm", packages: string[]): Promise<void> {
+    const add =
+      manager === "npm"
+        ? "npm install --no-audit --no-fund"
+        : `"${await userTool("pnpm")}" add --ignore-scripts`;
+    const all = [...packages, await packRoot(root, this.folder)].map((name) => `"${name}"`);
+    await this.run(`${add} --prefer-offline ${all.join(" ")}`);
+  }
+
   /** Resolves to all that the command has printed. */
-  run(command: string, cwd = this.folder): Promise<string> {
-    return runTool("sh", ["-c", `${command} 2>&1`], { cwd, env: this.#env });
+  run(command: string, { cwd = this.folder, settings = {} } = {}): Promise<string> {
+    return runTool("sh", ["-c", `exec ${command} 2>&1`], {
+      cwd,
+      env: { ...this.#env, ...settings },
+    });
   }
 
   edit(file: string, before: string, after: string): void {

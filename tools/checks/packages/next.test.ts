@@ -5,9 +5,9 @@ import { hasChromium } from "../../../packages/d-engine/test/chromium.js";
 import { guideLine, liveThrough } from "./app-life.js";
 import { ExampleApp } from "./example-app.js";
 
-it("examples/next works from development to its second deploy", async ({ skip }) => {
+it("examples/next works with pnpm, from development to its second deploy", async ({ skip }) => {
   skip(!hasChromium, "needs Chromium");
-  const app = await ExampleApp.install("next");
+  const app = await ExampleApp.install("next", "pnpm");
   app.edit("next.config.mjs", "{", `{ ${guideLine("outputFileTracingIncludes")}`);
   const route = "app/orders/route.ts";
   app.edit(route, "import", 'import { after } from "next/server"; import');
@@ -36,7 +36,12 @@ it("examples/next works from development to its second deploy", async ({ skip })
   const host = await app.serve("node srv/shop/server.js", { DATA_DIR: dataDir });
   await host.prints("resized in a thread");
   const status = guideLine("node node_modules/d-engine").replace("/var/lib/shop", dataDir);
-  expect(await app.run(status, join(app.folder, "srv/shop"))).toContain("orders");
+  expect(await app.run(status, { cwd: join(app.folder, "srv/shop") })).toContain("orders");
+
+  // Outside `.next`, only a variable of Next.js shows that a deploy will replace this folder.
+  const misplaced = await app.serve("node srv/shop/server.js");
+  await misplaced.prints("D_ENGINE_DATA_DIR");
+  await misplaced.stop("SIGKILL");
 
   const guest = await app.serve("node srv/shop/server.js", { DATA_DIR: dataDir });
   const visit = async ({ url }: typeof host) =>

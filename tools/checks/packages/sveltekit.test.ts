@@ -5,7 +5,7 @@ import { ExampleApp } from "./example-app.js";
 
 it("examples/sveltekit works from development to its second deploy", async ({ skip }) => {
   skip(!hasChromium, "needs Chromium");
-  await liveThrough(await ExampleApp.install("sveltekit"), {
+  await liveThrough(await ExampleApp.install("sveltekit", "npm"), {
     shop: "src/shop.server.ts",
     develop: "node node_modules/vite/bin/vite.js dev --host 127.0.0.1 --port $PORT",
     start: "node build",

@@ -6,9 +6,13 @@ export function isFrameworkBuild(): boolean {
   return process.env.NEXT_PHASE === "phase-production-build" || !!process.env.SVELTEKIT_FORK;
 }
 
-/** Whether this is a short-lived helper that the development server of Next.js has started. */
+/**
+ * Whether this is a short-lived helper that the development server of Next.js has started. Version 15
+ * runs it through its copy of jest-worker, without the variable.
+ */
 export function isFrameworkHelper(): boolean {
-  return /next.dist.compiled.jest-worker/.test(process.argv[1] ?? "");
+  const program = process.argv[1] ?? "";
+  return !!process.env.IS_NEXT_WORKER || /next.dist.compiled.jest-worker/.test(program);
 }
 
 let hasWarned = false;

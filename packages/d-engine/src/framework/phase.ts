@@ -1,7 +1,8 @@
 import { isFrameworkBuild, isFrameworkHelper } from "@d-engine/coordination/internal";
 
 /** These tools prerender in their own process, and set no variable that says so. */
-const buildTool = /[\\/]node_modules[\\/].*\b(?:vite|nuxt|nuxi|nitro|astro|react-router|vinxi)\b/;
+const buildTool =
+  /[\\/]node_modules[\\/].*\b(?:vite|nuxt|nuxi|nitro(?:pack)?|astro|react-router|vinxi)\b/;
 
 export function isBuilding(): boolean {
   const [, program = "", ...args] = process.argv;
