@@ -112,8 +112,8 @@ finish() {
   # An interrupted apt-get would leave packages half installed.
   if [ -n "${debian_pid:-}" ]; then await debian || true; fi
   for name in server_pid ${background[@]+"${background[@]}"}; do stop_groups ${!name:-}; done
-  if "$is_release" && compgen -G "$reports/*.skipped" > /dev/null; then
-    printf '\n== skipped\n'
+  if compgen -G "$reports/*.skipped" > /dev/null; then
+    printf '\n== skipped or left out\n'
     (cd "$reports" && grep -H . -- *.skipped) | sed 's/^\([^:]*\)\.skipped:/   \1: /' || true
   fi
   printf '\n== summary\n'

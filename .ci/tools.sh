@@ -115,9 +115,7 @@ debian_tools() {
   tools_for "the model of data directories" has_spin spin gcc libc6-dev
   tools_for "the README in zsh" has_zsh zsh
   tools_for "Windows under Wine" has_wine wine wine64 binutils
-  if "$is_release"; then
-    tools_for "interop with Go" has_go_grpc golang-google-grpc-dev golang-google-protobuf-dev
-  fi
+  tools_for "interop with Go" has_go_grpc golang-google-grpc-dev golang-google-protobuf-dev
 }
 install_tools() {
   await debian && etcd_reference && dbos && from_conda "backups to a real S3 server" minio minio-server &&

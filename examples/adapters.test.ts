@@ -3,22 +3,15 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { skipUntilRelease } from "../tools/checks/release-only.js";
-import { sample } from "../tools/checks/sample.js";
 
-it.each(
-  sample(
-    [
-      {
-        name: "node-cron",
-        says: /^(?:process \d cleans .*\n){2}kill -9 .*\n(?:process \d cleans .*\n){3}5 times, 5 runs\n$/,
-      },
-      { name: "any-scheduler", says: /^(?:process \d writes the report\n){3}3 times, 3 runs\n$/ },
-      { name: "fastify-redlock", says: /^(?:10 transfers\n){2}balances: 100 and 100\n$/ },
-    ],
-    3,
-  ),
-)(
+it.each([
+  {
+    name: "node-cron",
+    says: /^(?:process \d cleans .*\n){2}kill -9 .*\n(?:process \d cleans .*\n){3}5 times, 5 runs\n$/,
+  },
+  { name: "any-scheduler", says: /^(?:process \d writes the report\n){3}3 times, 3 runs\n$/ },
+  { name: "fastify-redlock", says: /^(?:10 transfers\n){2}balances: 100 and 100\n$/ },
+])(
   "examples/$name prints the expected output from several processes",
   ({ name, says }) => {
     const folder = mkdtempSync(join(tmpdir(), `${name}-`));
@@ -43,8 +36,7 @@ it.each(
   160_000,
 );
 
-it("examples/nestjs installs, compiles and counts how often it has been started", ({ skip }) => {
-  skipUntilRelease(skip);
+it("examples/nestjs installs, compiles and counts how often it has been started", () => {
   // Build inside the checkout, so that our packages resolve.
   const checkout = join(import.meta.dirname, "..");
   mkdirSync(join(checkout, ".tmp"), { recursive: true });

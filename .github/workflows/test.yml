@@ -33,12 +33,12 @@ jobs:
           cache: npm
       - run: npm test
       # Locks, sockets and takeovers differ most between systems.
-      - run: npm run test:nodes
+      - run: npm run test:processes
         if: ${{ !cancelled() }}
 
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:

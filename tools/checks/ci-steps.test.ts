@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { seed } from "./seed.js";
 
 const ci = join(import.meta.dirname, "../../.ci");
 
@@ -42,17 +43,17 @@ describe.skipIf(process.platform === "win32")(".ci/run (needs bash)", () => {
     const steps = "start_early b false; step a skip_step 'needs go'; step b await b";
     const run = runPlan("is_release=true", steps);
     expect(run).toMatchObject({ status: 1, steps: ["skipped: a", "FAILED: b"] });
-    expect(run.stdout).toContain("== skipped\n   a: needs go\n");
+    expect(run.stdout).toContain("== skipped or left out\n   a: needs go\n");
   });
 
-  it("gives each slow step a turn, and runs them all before a release", () => {
-    const list = (turn: number, ...args: string[]) => {
-      const options = { env: { ...process.env, SEED: `${turn}00000` }, encoding: "utf8" } as const;
+  it("runs the same steps with every seed, and all of them before a release too", () => {
+    const list = (SEED: string, ...args: string[]) => {
+      const options = { env: { ...process.env, SEED }, encoding: "utf8" } as const;
       return spawnSync("bash", [join(ci, "run"), "--list", ...args], options).stdout.split("\n");
     };
-    const ordinary = [1, 2, 3].flatMap((turn) => list(turn));
-    const slow = ["nodes", "nodes-24", "faults", "faults-24", "application"];
-    expect(ordinary).toEqual(expect.arrayContaining(slow));
-    expect(list(1, "--release")).toEqual(expect.arrayContaining(ordinary));
+    const ordinary = list("0");
+    expect(ordinary).toEqual(expect.arrayContaining(["test", "processes", "interop", "long"]));
+    expect(list(String(seed))).toEqual(ordinary);
+    expect(list("0", "--release")).toEqual(expect.arrayContaining(ordinary));
   });
 });

@@ -3,7 +3,7 @@ import type { Reporter, TestResultSkipped } from "vitest/node";
 import { seed } from "./seed.js";
 
 /** `.ci/run` sets this prefix for each step. A vitest that a test starts must not inherit it. */
-const report = process.env.STEP_REPORT;
+export const report = process.env.STEP_REPORT;
 delete process.env.STEP_REPORT;
 
 /**

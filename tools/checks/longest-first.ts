@@ -3,6 +3,10 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** Files that would otherwise start last in their group, and keep one worker busy on its own. */
 export const LONG_FILES = [
   "packages/d-engine/test/jobs-busy.test.ts",
+  "tools/checks/interop/kubernetes.test.ts",
+  "tools/checks/platforms/windows.test.ts",
+  "tools/checks/packages/frameworks.test.ts",
+  "tools/checks/packages/one-package.test.ts",
   "tools/checks/packages/next.test.ts",
   "tools/checks/packages/sveltekit.test.ts",
   "tools/checks/compatibility/shared-directory/shared-directory.test.ts",

@@ -3,7 +3,6 @@ import { tryOwnProject } from "./readme/own-project.js";
 import { listPages, readBlocks } from "./readme/pages.js";
 import { findRefused, type Refused } from "./readme/refused.js";
 import { Rehearsal } from "./readme/rehearsal.js";
-import { skipUntilRelease } from "./release-only.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
 /** Set `EXAMPLES=docs/locks-and-leaders.md,README.md` to check only those pages. */
@@ -34,8 +33,7 @@ describe("README.md", () => {
 
   it(
     "lets a project link the packages and use their types and CLI",
-    ({ skip }) => {
-      skipUntilRelease(skip);
+    () => {
       expect(tryOwnProject()).toMatch(/^true 1\n\d+\.\d+\.\d+\n$/);
     },
     timeoutMs,

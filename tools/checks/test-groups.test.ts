@@ -1,62 +1,49 @@
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { LONG_FILES } from "./longest-first.js";
-import { RESTING_BY_TURN, TURNS } from "./taking-turns.js";
+import { SLOW_BUILDS } from "./slow-builds.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
 const root = join(import.meta.dirname, "..", "..");
-
-/** Maps each test file to the vitest projects that include it. */
-function groupsOfFiles(): Map<string, string[]> {
-  const vitest = join(root, "node_modules/vitest/vitest.mjs");
-  // The nested vitest must not inherit this worker's variables, or leave files out as CI does.
-  const env = Object.entries(process.env).filter(
-    ([name]) => !/^(?:VITEST|NODE_ENV|CI$)/.test(name),
-  );
-  const { stdout } = spawnSync(process.execPath, [vitest, "list", "--filesOnly", "--json"], {
-    cwd: root,
-    env: Object.fromEntries(env),
-    encoding: "utf8",
-  });
-  const groups = new Map<string, string[]>();
-  for (const { file, projectName } of JSON.parse(stdout) as {
-    file: string;
-    projectName: string;
-  }[]) {
-    const path = file.slice(root.length + 1);
-    groups.set(path, [...(groups.get(path) ?? []), projectName]);
-  }
-  return groups;
-}
-
-const found = groupsOfFiles();
 const { scripts } = JSON.parse(readText("package.json")) as { scripts: Record<string, string> };
 
-it("every test file belongs to exactly one group, and every group to exactly one command", () => {
-  const files = listPaths().filter((path) => path.endsWith(".test.ts"));
-  expect([...found.keys()].sort()).toEqual(files);
-  expect([...found].filter(([, groups]) => groups.length !== 1)).toEqual([]);
-  const groups = new Set([...found.values()].flat());
-  const run = Object.values(scripts).flatMap((command) => [
-    ...command.matchAll(/--project (\S+)/g),
-  ]);
-  expect(run.map(([, group]) => group).sort()).toEqual([...groups].sort());
+/** Lists the files that an npm script runs in CI. */
+function filesOf(script: string): { path: string; group: string }[] {
+  const vitest = join(root, "node_modules/vitest/vitest.mjs");
+  const options = scripts[script]!.split("vitest run ")[1]!.split(" ");
+  // The nested vitest must not inherit this worker's variables.
+  const env = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV)/.test(name));
+  const command = [vitest, "list", "--filesOnly", ...options, "--json"];
+  const { stdout } = spawnSync(process.execPath, command, {
+    cwd: root,
+    env: { ...Object.fromEntries(env), CI: "true" },
+    encoding: "utf8",
+  });
+  return JSON.parse(stdout).map(({ file, projectName }) => ({
+    path: file.slice(root.length + 1).replaceAll("\\", "/"),
+    group: projectName,
+  }));
+}
+
+it("CI runs every test file in exactly one group, and leaves out only slow builds", () => {
+  const quick = filesOf("test");
+  const others = ["processes", "interop", "long"].flatMap((group) => filesOf(`test:${group}`));
+  const run = [...quick.filter(({ group }) => group === "unit"), ...others];
+  const isAlwaysRun = (path: string) => path.endsWith(".test.ts") && !(path in SLOW_BUILDS);
+  const paths = run.map(({ path }) => path);
+  expect(paths.filter(isAlwaysRun).sort()).toEqual(listPaths().filter(isAlwaysRun));
+
+  const product = quick.filter(({ group }) => group === "processes");
+  expect(others).toEqual(expect.arrayContaining(product));
+  const names = ["shared-engine", "shared-takeover", "jobs-kills", "continuous-backup"];
+  expect(product.map(({ path }) => basename(path, ".test.ts"))).toEqual(
+    expect.arrayContaining(names),
+  );
 });
 
 it("starts only existing files first", () => {
   expect(listPaths()).toEqual(expect.arrayContaining(LONG_FILES));
-});
-
-it("lets only existing files take turns, each once", () => {
-  expect(listPaths().filter((path) => TURNS.includes(path))).toEqual([...TURNS].sort());
-});
-
-it("leaves every group a file in every turn, because vitest fails if it finds none", () => {
-  for (const resting of RESTING_BY_TURN) {
-    const running = [...found].flatMap(([path, groups]) => (resting.includes(path) ? [] : groups));
-    expect(new Set(running)).toEqual(new Set([...found.values()].flat()));
-  }
 });
 
 it("CI runs every npm script that checks something", () => {

@@ -1,7 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isBeforeRelease } from "../../../tools/checks/before-release.js";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
 import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.js";
@@ -302,7 +301,7 @@ describe("locks, elections and semaphores under faults", () => {
     expect(totals.held).toBeGreaterThan(repeats(400));
     // 300 random plans lose about 70 locks, but 60 may lose none. A shorter run therefore relies on
     // the fixed example.
-    const floor = isBeforeRelease ? 20 : 0;
+    const floor = repeats(300) === 300 ? 20 : 0;
     expect(totals.lost).toBeGreaterThan(floor);
     expect(totals.overtaken).toBeGreaterThan(floor);
   });

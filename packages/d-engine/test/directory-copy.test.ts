@@ -3,7 +3,6 @@ import { readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../tools/checks/sample.js";
 import type { EngineProcess } from "../../../tools/faults/chaos/ownership/engine-process.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { scratchFolder, small, startedProcess } from "./engine-processes.js";
@@ -48,17 +47,15 @@ describe.skipIf(process.platform !== "linux")(
       expect(await one.client().leases()).toEqual(leases);
     });
 
-    it.each(
-      sample([
-        { what: "hard links", flags: "-al", name: "data", platform: "linux" },
-        {
-          what: "pointers to the original's sockets",
-          flags: "-a",
-          name: "x".repeat(100),
-          platform: "darwin",
-        },
-      ]),
-    )(
+    it.each([
+      { what: "hard links", flags: "-al", name: "data", platform: "linux" },
+      {
+        what: "pointers to the original's sockets",
+        flags: "-a",
+        name: "x".repeat(100),
+        platform: "darwin",
+      },
+    ])(
       "becomes an independent store even if it contains $what",
       async ({ flags, name, platform }) => {
         const dataDir = join(scratchFolder(), name);

@@ -10,7 +10,6 @@ import {
 import { join } from "node:path";
 import { freePort, removeInUse as remove } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../tools/checks/sample.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.js";
 
@@ -26,7 +25,7 @@ const losses = [
 describe.skipIf(process.platform !== "linux")(
   "an engine whose directory disappears (needs Linux, which lets open files be removed)",
   () => {
-    describe.each(sample(losses))("$what", ({ lose, says }) => {
+    describe.each(losses)("$what", ({ lose, says }) => {
       it.each([
         { kind: "embedded", count: 1 },
         { kind: "threaded", count: 1 },
@@ -146,7 +145,7 @@ describe.skipIf(process.platform !== "linux")(
       expect(await second.client().get("key")).toBeUndefined();
     });
 
-    it.each(sample(["linux", "darwin"]))(
+    it.each(["linux", "darwin"])(
       "keeps running when only a symlink to the directory is removed (platform: %s)",
       async (platform) => {
         const folder = scratchFolder();
@@ -183,15 +182,13 @@ describe.skipIf(process.platform !== "linux")(
       return { dataDir, host, guest, matching, write };
     }
 
-    it.each(
-      sample([
-        { what: "the identity", pattern: /^identity\.json$/, at: 0 },
-        { what: "the oldest log file", pattern: /\.log$/, at: 0 },
-        { what: "the next log file", pattern: /\.log$/, at: -1 },
-        { what: "the page files", pattern: /\.pages$/, at: undefined },
-        { what: "the root", pattern: /\.root$/, at: undefined },
-      ]),
-    )("stops both the host and the guest process if it deletes $what", async ({ pattern, at }) => {
+    it.each([
+      { what: "the identity", pattern: /^identity\.json$/, at: 0 },
+      { what: "the oldest log file", pattern: /\.log$/, at: 0 },
+      { what: "the next log file", pattern: /\.log$/, at: -1 },
+      { what: "the page files", pattern: /\.pages$/, at: undefined },
+      { what: "the root", pattern: /\.root$/, at: undefined },
+    ])("stops both the host and the guest process if it deletes $what", async ({ pattern, at }) => {
       // Without a tail, the oldest log file is purged after a checkpoint, so deleting it is harmless.
       const keeping = { snapshotEntries: 50, logTailBytes: 2 ** 30 };
       const { dataDir, host, guest, matching } = await usedDirectory(keeping);

@@ -4,8 +4,6 @@ import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
 import { removeInUse } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isBeforeRelease } from "../../../tools/checks/before-release.js";
-import { sample } from "../../../tools/checks/sample.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import {
   engineProcess,
@@ -37,16 +35,11 @@ describe.skipIf(process.platform !== "linux")(
     });
 
     const withoutFlock = inNamespaces(["--mount"], 'mount --bind /dev/null "$(command -v flock)"');
-    it.for(
-      sample(
-        [
-          { where: "on one machine", wrapper: undefined },
-          { where: "between network namespaces", wrapper: ["unshare", "--net"] },
-          { where: "without the flock program", wrapper: withoutFlock },
-        ],
-        3,
-      ),
-    )(
+    it.for([
+      { where: "on one machine", wrapper: undefined },
+      { where: "between network namespaces", wrapper: ["unshare", "--net"] },
+      { where: "without the flock program", wrapper: withoutFlock },
+    ])(
       "stays with a suspended host whose lock files are deleted ($where)",
       async ({ wrapper }, { skip }) => {
         if (wrapper) skip(whyNoNamespaces() !== undefined, whyNoNamespaces());
@@ -121,8 +114,7 @@ describe.skipIf(process.platform !== "linux")(
         return connect.apply(this, call);
       });
       onTestFinished(() => void vi.restoreAllMocks());
-      const [from, to] = isBeforeRelease ? [60, 140] : [70, 105];
-      for (let bytes = from; bytes <= to; bytes++) {
+      for (let bytes = 60; bytes <= 140; bytes++) {
         const dataDir = `${folder}/`.padEnd(bytes, "x");
         const host = await EmbeddedEngine.start(dataDir, small);
         await expect(EmbeddedEngine.start(dataDir), dataDir).rejects.toMatchObject(locked);

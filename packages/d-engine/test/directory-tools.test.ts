@@ -14,7 +14,6 @@ import {
 import { join } from "node:path";
 import { ROOT } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { sample } from "../../../tools/checks/sample.js";
 import { EmbeddedEngine } from "../src/index.js";
 import {
   command,
@@ -111,16 +110,11 @@ describe.skipIf(process.platform !== "linux")(
       },
     );
 
-    it.each(
-      sample(
-        [
-          { how: "exit", platform: "linux" },
-          { how: "exit", platform: "darwin" },
-          { how: "kill", platform: "darwin" },
-        ] as const,
-        3,
-      ),
-    )(
+    it.each([
+      { how: "exit", platform: "linux" },
+      { how: "exit", platform: "darwin" },
+      { how: "kill", platform: "darwin" },
+    ] as const)(
       "has a guest process's lock released when that process ends ($how, $platform)",
       async ({ how, platform }) => {
         const dataDir = scratchFolder();

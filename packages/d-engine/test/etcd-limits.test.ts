@@ -15,7 +15,6 @@ import {
 import { type CallEnd, callStatusName } from "@d-engine/rpc";
 import { callCapacity } from "@d-engine/server/internal";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { skipUntilRelease } from "../../../tools/checks/release-only.js";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
 import { withEtcdDefaults } from "../src/etcd-limits.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
@@ -209,10 +208,7 @@ it("runs transactions as deep as etcd allows", async () => {
   expect(text.match(/"succeeded":true/g)).toHaveLength(128);
 });
 
-it("deletes more than 100,000 keys in one revision, alone or in a transaction", async ({
-  skip,
-}) => {
-  skipUntilRelease(skip);
+it("deletes more than 100,000 keys in one revision, alone or in a transaction", async () => {
   await using node = await start();
   const count = 100_001;
   await node.fill(count);

@@ -1,7 +1,6 @@
 import { rmSync } from "node:fs";
 import { connect, connectAdmin, type EngineClient, isEngineError } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../tools/checks/sample.js";
 import { NodeProcesses } from "./node-processes.js";
 
 const readyTimeoutMs = 30_000;
@@ -68,7 +67,7 @@ describe("a node that was removed", () => {
     }
   });
 
-  it.each(sample(["learner", "voter"]))(
+  it.each(["learner", "voter"])(
     "learns of its removal even if it was a %s that was down at the time",
     async (kind) => {
       await using nodes = await NodeProcesses.of(3);

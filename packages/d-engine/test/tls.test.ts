@@ -4,7 +4,6 @@ import { silentLogger } from "@d-engine/core";
 import { freePort } from "@d-engine/harness";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../tools/checks/sample.js";
 import { Authority, hasOpenssl, type Issued } from "../../server/test/certificates.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
@@ -158,12 +157,10 @@ describe("a member that the others refuse", () => {
     return { refused, warnings, others: engines.slice(0, 2), start };
   }
 
-  it.each(
-    sample([
-      { name: "no secret", secret: "", own: "node 3 has no cluster_secret", theirs: "no proof" },
-      { name: "another secret", secret: "x".repeat(16), own: "different", theirs: "different" },
-    ]),
-  )("follows no leader, and says why, with $name", async ({ secret, own, theirs }) => {
+  it.each([
+    { name: "no secret", secret: "", own: "node 3 has no cluster_secret", theirs: "no proof" },
+    { name: "another secret", secret: "x".repeat(16), own: "different", theirs: "different" },
+  ])("follows no leader, and says why, with $name", async ({ secret, own, theirs }) => {
     const reason = new RegExp(`^node [12] refuses this node: .*${theirs}`);
     const { refused, warnings, others, start } = await restartWith(
       () => ({ clusterSecret }),

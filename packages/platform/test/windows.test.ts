@@ -11,7 +11,7 @@ import { busyFileRetries, platformNamed } from "../src/index.js";
 import { openUnshared } from "../src/windows/open-unshared.js";
 import { listening, scratch } from "./scratch.js";
 
-skipAllIf(!isWindows, "needs Windows; npm run test:platforms runs it under Wine");
+skipAllIf(!isWindows, "needs Windows; npm run test:interop runs it under Wine");
 
 const windows = platformNamed("win32");
 

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { skipUntilRelease } from "../release-only.js";
 import { reportSkipped, runClient } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -34,7 +33,6 @@ describe("the etcd API with third-party client libraries", () => {
   it("serves the Go client, including its locks and elections", { timeout: 400_000 }, async ({
     skip,
   }) => {
-    skipUntilRelease(skip);
     if (spawnSync("go", ["mod", "download"], { cwd: sources, timeout: 120_000 }).status !== 0) {
       reportSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
       skip();

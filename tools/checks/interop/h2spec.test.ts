@@ -6,7 +6,6 @@ import { freePort } from "@d-engine/harness";
 import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { sample } from "../sample.js";
 import { reportSkipped, runTool } from "./foreign-client.js";
 
 const module = join(import.meta.dirname, "h2spec");
@@ -24,13 +23,11 @@ describe.skipIf(!hasGo)("h2spec", () => {
   }, 320_000);
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-  it.each(
-    sample([
-      { etcd: false, hasTls: false },
-      { etcd: true, hasTls: false },
-      ...(hasOpenssl ? [false, true].map((etcd) => ({ etcd, hasTls: true })) : []),
-    ]),
-  )("passes every test (etcd gateway: $etcd, TLS: $hasTls)", async ({ etcd, hasTls }) => {
+  it.each([
+    { etcd: false, hasTls: false },
+    { etcd: true, hasTls: false },
+    ...(hasOpenssl ? [false, true].map((etcd) => ({ etcd, hasTls: true })) : []),
+  ])("passes every test (etcd gateway: $etcd, TLS: $hasTls)", async ({ etcd, hasTls }) => {
     const issued = hasTls ? new Authority(directory).issue("node", "IP:127.0.0.1") : undefined;
     await using engine = await EmbeddedEngine.start({
       dataDir: join(directory, `${etcd}-${hasTls}`),

@@ -1,19 +1,24 @@
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeChannel } from "@d-engine/client/internal";
 import { KV } from "@d-engine/proto/etcd";
-import { expect, it } from "vitest";
+import { beforeAll, expect, it } from "vitest";
 import { EtcdChannel } from "../../../packages/etcd/test/etcd-channel.js";
-import { reportSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped, runTool } from "./foreign-client.js";
 import { type Answer, ApiServer } from "./kubernetes/api-server.js";
 import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-kubernetes/apiserver");
-const isThere = existsSync(program);
-if (!isThere)
-  reportSkipped("Kubernetes", "build it with `npm run interop:kubernetes` (about 15 minutes)");
+const buildMs = 3_600_000;
+const isThere = isOnPath("go");
+if (!isThere) reportSkipped("Kubernetes", "needs go");
+
+beforeAll(() => {
+  const options = { cwd: join(import.meta.dirname, "kubernetes"), timeoutMs: buildMs };
+  runTool("go", ["build", "-o", program, "k8s.io/apiextensions-apiserver"], options);
+}, buildMs);
 
 const objects = Number(process.env.OBJECTS ?? 2_000);
 const callers = 24;

@@ -12,7 +12,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { expect, it } from "vitest";
-import { skipUntilRelease } from "../release-only.js";
 import { isOnPath, reportSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -116,8 +115,7 @@ class Database implements Disposable {
 
 it.skipIf(missing !== undefined)(
   "lets Patroni elect one of two PostgreSQL servers as primary, across leader and primary failures",
-  async ({ skip }) => {
-    skipUntilRelease(skip);
+  async () => {
     const folder = mkdtempSync(join(tmpdir(), "patroni-"));
     if (user !== undefined) chownSync(folder, user.uid, user.gid);
     await using cluster = await ThreeNodes.start(root, join(folder, "nodes"), ["--etcd", "true"]);

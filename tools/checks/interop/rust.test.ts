@@ -1,21 +1,25 @@
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { checkWire } from "./check-wire.js";
-import { reportSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped, runTool } from "./foreign-client.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
-const program = join(root, ".tmp/interop-rust/debug/interop");
-const isThere = existsSync(program);
-if (!isThere) reportSkipped("Rust", "build it with `npm run interop:rust` (several minutes)");
+const target = join(root, ".tmp/interop-rust");
+const program = join(target, "debug/interop");
+const buildMs = 1_800_000;
+const isThere = isOnPath("cargo");
+if (!isThere) reportSkipped("Rust", "needs cargo");
 
 describe.skipIf(!isThere)("a Rust client generated from the .proto files", () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), "interop-rust-"));
-  });
+    const options = { cwd: join(import.meta.dirname, "rust"), timeoutMs: buildMs };
+    runTool("cargo", ["build", "--locked", "--quiet", "--target-dir", target], options);
+  }, buildMs);
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it("passes the wire protocol checks", async () => {

@@ -2,8 +2,6 @@ import { execFile, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, type TestContext } from "vitest";
-import { skipUntilRelease } from "../release-only.js";
-import { sample } from "../sample.js";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const MIB = 2 ** 20;
@@ -32,7 +30,6 @@ interface Start {
 
 describe.each(NODE_MAJORS)("the quota of an engine in memory on Node.js %i", (major) => {
   async function run(context: TestContext, start: Start): Promise<unknown> {
-    if (major !== Number.parseInt(process.versions.node, 10)) skipUntilRelease(context.skip);
     const node = await nodeBinary(root, major).catch((error: unknown) =>
       skip(context, `no Node.js ${major}: ${String(error)}`),
     );
@@ -42,23 +39,21 @@ describe.each(NODE_MAJORS)("the quota of an engine in memory on Node.js %i", (ma
     return JSON.parse((await promisify(execFile)(command!, rest, options)).stdout);
   }
 
-  it.for(
-    sample([
-      {
-        name: "a small heap",
-        flags: ["--max-old-space-size=80"],
-        args: ["fill"],
-        heapMib: 20,
-      },
-      {
-        name: "a large young generation in NODE_OPTIONS",
-        nodeOptions: "--max-semi-space-size=100",
-        flags: ["--max-old-space-size=64"],
-        args: ["fill"],
-        heapMib: 16,
-      },
-    ]),
-  )(
+  it.for([
+    {
+      name: "a small heap",
+      flags: ["--max-old-space-size=80"],
+      args: ["fill"],
+      heapMib: 20,
+    },
+    {
+      name: "a large young generation in NODE_OPTIONS",
+      nodeOptions: "--max-semi-space-size=100",
+      flags: ["--max-old-space-size=64"],
+      args: ["fill"],
+      heapMib: 16,
+    },
+  ])(
     "causes DISK_FULL when the store fills up: $name",
     { timeout: timeoutMs },
     async (start, context) => {

@@ -8,7 +8,6 @@ import type { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
 import { openingPrograms } from "../readme/pages.js";
-import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
@@ -102,7 +101,6 @@ describe("a newcomer", () => {
     "installs from a $source with $shell and $manager, kills a process and sees another one take over",
     { timeout: timeoutMs },
     async ({ shell, manager, source }, { skip }) => {
-      if (source === "git URL") skipUntilRelease(skip);
       if (spawnSync(shell, ["--version"]).error !== undefined) {
         process.stderr.write(`newcomer test skipped: ${shell} is not installed\n`);
         skip();

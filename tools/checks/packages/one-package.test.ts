@@ -15,7 +15,6 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
-import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { findDeadLinks } from "../tidy/links.js";
 import { nodeBinary } from "./node-binary.mjs";
@@ -137,9 +136,7 @@ describe("the archive built by npm pack", () => {
   ] as const)(
     "works after $manager $add: two processes share a lock, and the CLI reads their result",
     { timeout: timeoutMs },
-    async ({ manager, add, execute }, { skip }) => {
-      // `newcomer.test.ts` installs with pnpm in every run.
-      if (manager !== "npm" || add.includes("CLONE")) skipUntilRelease(skip);
+    async ({ manager, add, execute }) => {
       const command = manager === "npm" ? manager : await userTool(manager);
       const cwd = makeProject(`${manager} ${add}`.replace(/\W+/g, "-"), { "yarn.lock": "" });
       await run(cwd, command, ...add.replace("FILE", archive).replace("CLONE", root).split(" "));
@@ -221,8 +218,7 @@ describe("a project that installed the archive", () => {
 
   it(
     "runs two copies of the README's first example under nodemon",
-    async ({ skip }) => {
-      skipUntilRelease(skip);
+    async () => {
       const [, example = ""] = /Save this as `app.mjs`:\n+```js [^\n]*\n(.*?)^```/ms.exec(
         readText("README.md"),
       )!;
@@ -286,8 +282,7 @@ describe("a project that installed the archive", () => {
 
   it(
     "can be tested with Jest without configuration",
-    async ({ skip }) => {
-      skipUntilRelease(skip);
+    async () => {
       const tests = `const { queue } = require("d-engine/jobs");\n${test}${delayTests("jest")}`;
       writeFileSync(join(project, "jest.test.js"), requiring(tests));
       await run(project, await userTool("jest"), "jest.test.js");
@@ -336,8 +331,7 @@ describe("a project that installed the archive", () => {
   ])(
     "type-checks with TypeScript $typescript and moduleResolution $resolution",
     { timeout: timeoutMs },
-    async ({ typescript, modules, resolution }, { skip }) => {
-      if (typescript === "5.4" && resolution === "nodenext") skipUntilRelease(skip);
+    async ({ typescript, modules, resolution }) => {
       const name = `typed-${typescript}-${resolution}`;
       const compilerOptions = {
         ...{ target: "es2022", lib: ["es2022", "esnext.disposable"], strict: true, noEmit: true },

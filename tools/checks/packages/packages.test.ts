@@ -4,9 +4,7 @@ import { dirname, join } from "node:path";
 import { freePort, NodeProcess } from "@d-engine/harness";
 import { build } from "rolldown";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { isBeforeRelease } from "../before-release.js";
 import { type Block, blocksOf } from "../readme/blocks.js";
-import { releaseOnly, skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 import { type PackedPackage, packPackages, publicManifests } from "./pack-packages.js";
@@ -38,11 +36,9 @@ function isAmong(files: readonly string[], path: string): boolean {
   return files.some((file) => file.startsWith(before) && file.endsWith(after));
 }
 
-// The workspaces are not published, so only a release packs and installs them. `readme.test.ts`
-// links them into a project in every run.
+// The workspaces are not published, but programs that were written for a clone can pack them.
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "packages-"));
-  if (!isBeforeRelease) return;
   address = `127.0.0.1:${await freePort()}`;
   packages = await packPackages(root, join(folder, "archives"));
   registry = await PackageRegistry.serve(packages);
@@ -61,8 +57,7 @@ afterAll(async () => {
 });
 
 describe("the package archives", () => {
-  it("contain their entry points, a README and the license, and no tests", ({ skip }) => {
-    skipUntilRelease(skip);
+  it("contain their entry points, a README and the license, and no tests", () => {
     const problems = packages.flatMap(({ manifest: { name, ...manifest }, files }) => {
       const { exports = {}, bin = {} } = manifest;
       const targets = [...Object.values(exports).flatMap(Object.values), ...Object.values(bin)];
@@ -90,7 +85,7 @@ describe("the package archives", () => {
   });
 });
 
-describe.runIf(isBeforeRelease)(`an installation (${releaseOnly})`, () => {
+describe("an installation", () => {
   it(
     "pulls in no server code when only the client is installed",
     async () => {
@@ -174,46 +169,39 @@ describe("a program bundled into one file", () => {
   );
 });
 
-describe.runIf(isBeforeRelease).each(NODE_MAJORS.slice(1))(
-  `on Node.js %i (${releaseOnly})`,
-  (major) => {
-    it(
-      "runs the examples in the packages' READMEs and can be loaded with require()",
-      async (context) => {
-        const node = await nodeBinary(root, major).catch((error: unknown) => {
-          process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);
-          return context.skip();
-        });
-        const cwd = join(folder, `run-${major}`);
-        mkdirSync(cwd);
-        const main = "node_modules/d-engine/bin/d-engine.js";
-        const dataDir = join(cwd, "server");
-        const operators = `127.0.0.1:${await freePort()}`;
-        const flags = ["--data-dir", dataDir, "--listen", address, "--admin-listen", operators];
-        const cli = join(project.folder, main);
-        const server = new NodeProcess(["start", ...flags], { cli, node });
-        onTestFinished(async () => void (await server.kill("SIGTERM")));
-        await server.ready();
-        for (const example of examples) {
-          const { page, language, code, prints } = example;
-          if (language === "sh") {
-            const env = { ...project.environment(node), D_ENGINE_ENDPOINTS: address };
-            await runTool("sh", ["-ec", code], { cwd: project.folder, env });
-          } else if (example === examples.find((other) => other.page === page)) {
-            const script = join(project.folder, "out", `${fileOf(example)}.js`);
-            expect(await runTool(node, [script], { cwd }), page).toBe(prints);
-          }
+describe.each(NODE_MAJORS.slice(1))("on Node.js %i", (major) => {
+  it(
+    "runs the examples in the packages' READMEs and can be loaded with require()",
+    async ({ skip }) => {
+      const node = await nodeBinary(root, major).catch((error: unknown) =>
+        skip(`needs Node.js ${major}: ${String(error)}`),
+      );
+      const cwd = join(folder, `run-${major}`);
+      mkdirSync(cwd);
+      const main = "node_modules/d-engine/bin/d-engine.js";
+      const dataDir = join(cwd, "server");
+      const operators = `127.0.0.1:${await freePort()}`;
+      const flags = ["--data-dir", dataDir, "--listen", address, "--admin-listen", operators];
+      const cli = join(project.folder, main);
+      const server = new NodeProcess(["start", ...flags], { cli, node });
+      onTestFinished(async () => void (await server.kill("SIGTERM")));
+      await server.ready();
+      for (const example of examples) {
+        const { page, language, code, prints } = example;
+        if (language === "sh") {
+          const env = { ...project.environment(node), D_ENGINE_ENDPOINTS: address };
+          await runTool("sh", ["-ec", code], { cwd: project.folder, env });
+        } else if (example === examples.find((other) => other.page === page)) {
+          const script = join(project.folder, "out", `${fileOf(example)}.js`);
+          expect(await runTool(node, [script], { cwd }), page).toBe(prints);
         }
-        const html = await (await fetch(`http://${operators}`)).text();
-        const [, source] = /<script src="(.*?)"/.exec(html)!;
-        expect((await fetch(`http://${operators}/${source}`)).status).toBe(200);
-        const script = project.write(
-          "required.cjs",
-          "require('d-engine').EmbeddedEngine.start.name",
-        );
-        await runTool(node, [script]);
-      },
-      timeoutMs,
-    );
-  },
-);
+      }
+      const html = await (await fetch(`http://${operators}`)).text();
+      const [, source] = /<script src="(.*?)"/.exec(html)!;
+      expect((await fetch(`http://${operators}/${source}`)).status).toBe(200);
+      const script = project.write("required.cjs", "require('d-engine').EmbeddedEngine.start.name");
+      await runTool(node, [script]);
+    },
+    timeoutMs,
+  );
+});

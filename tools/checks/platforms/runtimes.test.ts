@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it, onTestFinished } from "vitest";
 import { binaryOf } from "../packages/node-binary.mjs";
-import { sample } from "../sample.js";
 import { copyPackageTo, expectReadmeToWork } from "./readme-programs.js";
 import { isLinux } from "./skips.js";
 
@@ -28,17 +27,15 @@ const withThreads = `
   await engine.close();
   console.log(result);`;
 
-it.for(
-  sample([
-    { name: "Bun", spec: "@oven/bun-linux-x64@1.5.0", file: "bin/bun", args: [] },
-    {
-      name: "Deno",
-      spec: "@deno/linux-x64-glibc@2.9.6",
-      file: "deno",
-      args: ["run", "--allow-all"],
-    },
-  ]),
-)(
+it.for([
+  { name: "Bun", spec: "@oven/bun-linux-x64@1.5.0", file: "bin/bun", args: [] },
+  {
+    name: "Deno",
+    spec: "@deno/linux-x64-glibc@2.9.6",
+    file: "deno",
+    args: ["run", "--allow-all"],
+  },
+])(
   "the README's programs work on $name",
   { timeout: 300_000 },
   async (runtime, { expect, skip }) => {

@@ -1,12 +1,10 @@
 import { spawn } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isBeforeRelease } from "../before-release.js";
-import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
-import { copyPackageTo, expectReadmeToWork, installation } from "./readme-programs.js";
+import { expectReadmeToWork, installation } from "./readme-programs.js";
 import {
   onDriveC,
   startWine,
@@ -40,12 +38,6 @@ describe.skipIf(obstacle)(`Windows (${obstacle ?? "under Wine"})`, { timeout }, 
   beforeAll(async () => {
     await startWine();
     project = onDriveC("My Projects/my-app");
-    if (!isBeforeRelease) {
-      // Building and packing on Windows takes minutes, so use the build from Linux.
-      rmSync(project, { recursive: true, force: true });
-      copyPackageTo(project);
-      return;
-    }
     clone = await windowsClone();
     // A batch file needs `call` to continue after npm, which is a batch file too.
     const lines = installation.trim().split("\n");
@@ -55,15 +47,13 @@ describe.skipIf(obstacle)(`Windows (${obstacle ?? "under Wine"})`, { timeout }, 
   }, timeout);
   afterAll(stopWine);
 
-  it("builds the same licence notices as Linux", ({ skip }) => {
-    skipUntilRelease(skip);
+  it("builds the same licence notices as Linux", () => {
     const notices = "lib/licences-of-others.txt";
     const installed = join(project, "node_modules/d-engine", notices);
     expect(readFileSync(installed, "utf8")).toBe(readText(notices));
   });
 
-  it.concurrent("passes the tests of locks, files and takeovers", async ({ skip }) => {
-    skipUntilRelease(skip);
+  it.concurrent("passes the tests of locks, files and takeovers", async () => {
     const vitest = ["node_modules/vitest/vitest.mjs", "run", ...underWine];
     expect(await expectSuccess(clone, "node", ...vitest)).toMatch(/Tests +\d+ passed/);
   });

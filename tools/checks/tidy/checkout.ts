@@ -12,12 +12,12 @@ const skipped: ReadonlySet<string> = new Set(
 );
 
 /** Lists all checked paths, relative to the checkout's root and sorted. */
-export function listPaths(folder = ""): string[] {
-  return readdirSync(join(root, folder), { withFileTypes: true })
+export function listPaths(folder = "", checkout = root): string[] {
+  return readdirSync(join(checkout, folder), { withFileTypes: true })
     .filter(({ name }) => !skipped.has(name))
     .flatMap((entry) => {
       const path = folder === "" ? entry.name : `${folder}/${entry.name}`;
-      return entry.isDirectory() ? listPaths(path) : [path];
+      return entry.isDirectory() ? listPaths(path, checkout) : [path];
     })
     .sort();
 }

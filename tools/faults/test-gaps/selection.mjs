@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 
 /** The vitest project whose tests run in one process. */
-export const UNIT_PROJECT = "in-process";
+export const UNIT_PROJECT = "unit";
 
 /**
  * The first and last line of a range, counted from 1.

@@ -1,6 +1,5 @@
 import type { RaftNode } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../../tools/checks/sample.js";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { ScenarioWorld } from "../scenarios/scenario-world.js";
 import { change } from "../support/messages.js";
@@ -85,7 +84,7 @@ describe("a cluster that crashes at each step of a joint configuration change", 
     "completes or rolls back the removal $name",
     ({ removed, after }) => {
       const outcomes = new Set<string>();
-      for (const crashed of sample(subsets, 3)) {
+      for (const crashed of subsets) {
         for (let turns = 0; ; turns++) {
           const outcome = crashAfter(turns, crashed, removed);
           if (outcome === "over") break;

@@ -5,7 +5,6 @@ import { pathMistake } from "@d-engine/platform/internal";
 import fc from "fast-check";
 import { parse } from "smol-toml";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { sample } from "../../../../tools/checks/sample.js";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { ConfigError } from "./config-error.js";
 import { readOptions } from "./named-values.js";
@@ -145,7 +144,7 @@ function valueFor({ rule }: ConfigSetting): fc.Arbitrary<unknown> {
 const printable = SETTINGS.filter(({ secret }) => !secret);
 
 describe("the printed configuration", () => {
-  it.each(sample(printable))("round-trips $path", (setting) => {
+  it.each(printable)("round-trips $path", (setting) => {
     fc.assert(
       fc.property(valueFor(setting), (value) => {
         const cluster = value === "auto" ? { initialCluster: "1=a:1" } : {};

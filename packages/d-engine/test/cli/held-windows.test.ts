@@ -53,7 +53,7 @@ async function startTree() {
 }
 
 describe("d-engine lock on Windows", () => {
-  skipAllIf(!isWindows, "needs Windows; npm run test:platforms runs it under Wine");
+  skipAllIf(!isWindows, "needs Windows; npm run test:interop runs it under Wine");
 
   it("runs a batch file with its arguments as text, and returns its exit code", async () => {
     const job = batchFile(

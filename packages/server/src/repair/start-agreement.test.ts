@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { isEngineError, type Random } from "@d-engine/core";
 import { seededRandom } from "@d-engine/storage/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { sample } from "../../../../tools/checks/sample.js";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { examine, repairAndStart } from "../../test/repair/follow-remedy.js";
 import { tryStart } from "../../test/repair/offline-node.js";
@@ -126,7 +125,7 @@ describe("the repair verdict", () => {
   it("agrees with a real startup on corrupt data that has valid checksums", async () => {
     const kinds = Object.entries(mutations);
     const remedies = new Set<string>();
-    for (const seed of sample(seedsUpTo(repeats(125)), 3)) {
+    for (const seed of seedsUpTo(repeats(125))) {
       const random = seededRandom(seed);
       const [kind, mutate] = kinds[seed % kinds.length]!;
       const hasSnapshots = kind === "snapshot" || kind === "label" || random.next() < 0.5;
@@ -144,7 +143,7 @@ describe("the repair verdict", () => {
 
   it("agrees with a real startup on a log that two processes wrote concurrently", async () => {
     const remedies = new Set<string>();
-    for (const seed of sample(seedsUpTo(repeats(40)))) {
+    for (const seed of seedsUpTo(repeats(40))) {
       await withDirectory(interleaved(samples.twoWriters, seededRandom(seed)), async (dataDir) => {
         remedies.add((await compare(dataDir, `seed ${seed}`)).remedy);
       });

@@ -1,0 +1,87 @@
+import { createHash } from "node:crypto";
+import { appendFileSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Reporter, TestModule } from "vitest/node";
+import { report } from "./failed-tests.js";
+import { listPaths } from "./tidy/checkout.js";
+
+const interop = "tools/checks/interop";
+const contract = [`${interop}/check-wire.ts`, "packages/proto/proto/d_engine"];
+
+/**
+ * The tests that spend minutes on building other people's software, each with the paths that it is about.
+ * Every other test runs on every change.
+ */
+export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
+  [`${interop}/go.test.ts`]: [`${interop}/go`, ...contract],
+  [`${interop}/rust.test.ts`]: [`${interop}/rust`, ...contract],
+  [`${interop}/kubernetes.test.ts`]: [`${interop}/kubernetes`, "packages/etcd/src"],
+  "tools/checks/packages/frameworks.test.ts": [
+    "tools/checks/packages/example-app.ts",
+    "packages/d-engine/src/framework",
+    "packages/coordination/src/internal/framework-build.ts",
+  ],
+  "tools/checks/platforms/windows.test.ts": [
+    "tools/checks/platforms",
+    "tools/build/one-package",
+    "packages/platform/src",
+    "packages/storage/src/node",
+    "packages/server/src/local",
+    "packages/d-engine/src/shared",
+    "packages/d-engine/src/cli/held",
+  ],
+};
+
+const root = join(import.meta.dirname, "..", "..");
+const record = "tools/checks/slow-builds.json";
+
+/**
+ * Leaves out a slow build while its paths are as they were when it last passed. A file in the repository
+ * records those states, so a test that has failed stays in every run, whatever is committed next.
+ * As a reporter, this lists what was left out, and updates that file outside CI.
+ */
+export class SlowBuilds implements Reporter {
+  readonly leftOut: string[];
+  readonly #root: string;
+  readonly #passed: Record<string, string>;
+  readonly #states: Map<string, string>;
+
+  constructor(checkout = root, tests = SLOW_BUILDS) {
+    this.#root = checkout;
+    this.#passed = JSON.parse(readFileSync(join(checkout, record), "utf8"));
+    this.#states = new Map(
+      Object.entries(tests).map(([test, paths]) => [test, this.#stateOf([test, ...paths])]),
+    );
+    const isUnchanged = (test: string) => this.#passed[test] === this.#states.get(test);
+    this.leftOut = process.env.BEFORE_RELEASE ? [] : Object.keys(tests).filter(isUnchanged);
+  }
+
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    if (!modules.some(({ project }) => project.name === "interop")) return;
+    const lines = this.leftOut.map((test) => `${test} (its paths are as when it last passed)\n`);
+    for (const line of lines) process.stdout.write(`left out: ${line}`);
+    if (report !== undefined) appendFileSync(`${report}.skipped`, lines.join(""));
+    if (process.env.CI !== undefined || unhandledErrors.length > 0) return;
+    for (const module of modules) {
+      const state = this.#states.get(module.relativeModuleId);
+      const results = [...module.children.allTests()].map((test) => test.result().state);
+      const hasPassed = module.state() === "passed" && results.every((one) => one === "passed");
+      if (state === undefined || !hasPassed) continue;
+      this.#passed[module.relativeModuleId] = state;
+      writeFileSync(join(this.#root, record), `${JSON.stringify(this.#passed, null, 2)}\n`);
+      console.log(`${module.relativeModuleId} has passed; commit ${record}`);
+    }
+  }
+
+  /** The tests under a folder are no part of what it builds. A path that is missing throws. */
+  #stateOf(paths: readonly string[]): string {
+    const files = paths.flatMap((path) =>
+      statSync(join(this.#root, path)).isFile()
+        ? path
+        : listPaths(path, this.#root).filter((file) => !file.endsWith(".test.ts")),
+    );
+    const hash = createHash("sha256");
+    for (const file of files) hash.update(`${file}\0`).update(readFileSync(join(this.#root, file)));
+    return hash.digest("hex").slice(0, 16);
+  }
+}
