@@ -36,7 +36,13 @@ it("CI runs every test file in exactly one group, and leaves out only slow build
 
   const product = quick.filter(({ group }) => group === "processes");
   expect(others).toEqual(expect.arrayContaining(product));
-  const names = ["shared-engine", "shared-takeover", "jobs-kills", "continuous-backup"];
+  const names = [
+    "shared-engine",
+    "shared-takeover",
+    "shared-steps",
+    "jobs-kills",
+    "continuous-backup",
+  ];
   expect(product.map(({ path }) => basename(path, ".test.ts"))).toEqual(
     expect.arrayContaining(names),
   );
