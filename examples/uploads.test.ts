@@ -199,7 +199,7 @@ describe.concurrent("examples/uploads", () => {
     expect(await call("/approve", { user, id }, { method })).toMatchObject({ status: 409 });
   });
 
-  it.skipIf(!hasChromium)("shows progress, approves and pages in a browser", async (test) => {
+  it.skipIf(!hasChromium)("shows progress and approves (needs Chromium)", async (test) => {
     const { expect } = test;
     const { origin, call } = await startExample(test, 60_000);
     const post = (user: string, name: string, body: string) =>

@@ -42,7 +42,7 @@ async function blockingAmong(puts: number, value = "v"): Promise<number> {
   return blockingWrites.count - before;
 }
 
-describe.runIf(process.platform === "linux")("a write on a fast disk", () => {
+describe.runIf(process.platform === "linux")("a write on a fast disk (needs Linux)", () => {
   it("blocks if it is small, until one write is slow", async () => {
     await start();
     expect(await blockingAmong(20)).toBeGreaterThan(0);

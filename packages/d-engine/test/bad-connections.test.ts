@@ -118,19 +118,22 @@ describe("a node that receives stream resets", () => {
 });
 
 describe("non-gRPC requests over HTTP/2", () => {
-  it.runIf(hasOpenssl)("reach the gateway, health and metrics endpoints over TLS", async () => {
-    const authority = new Authority(temporaryDirectory());
-    const { certFile: tlsCert, keyFile: tlsKey } = authority.issue("node", "IP:127.0.0.1");
-    const node = await start({ etcd: true, tlsCert, tlsKey }, authority.ca);
-    const put = JSON.stringify({ key: base64("k"), value: base64("v") });
-    const written = await node.request({ ":method": "POST", ":path": "/v3/kv/put" }, put);
-    expect(written).toMatchObject({ status: 200, text: expect.stringContaining("revision") });
-    expect(await node.engine.client().getString("k")).toBe("v");
-    expect((await node.request({ ":path": "/health" })).text).toContain('"health":"true"');
-    expect((await node.request({ ":path": "/metrics" })).text).toContain(
-      "etcd_server_has_leader 1",
-    );
-  });
+  it.runIf(hasOpenssl)(
+    "reach the gateway, health and metrics endpoints over TLS (needs openssl)",
+    async () => {
+      const authority = new Authority(temporaryDirectory());
+      const { certFile: tlsCert, keyFile: tlsKey } = authority.issue("node", "IP:127.0.0.1");
+      const node = await start({ etcd: true, tlsCert, tlsKey }, authority.ca);
+      const put = JSON.stringify({ key: base64("k"), value: base64("v") });
+      const written = await node.request({ ":method": "POST", ":path": "/v3/kv/put" }, put);
+      expect(written).toMatchObject({ status: 200, text: expect.stringContaining("revision") });
+      expect(await node.engine.client().getString("k")).toBe("v");
+      expect((await node.request({ ":path": "/health" })).text).toContain('"health":"true"');
+      expect((await node.request({ ":path": "/metrics" })).text).toContain(
+        "etcd_server_has_leader 1",
+      );
+    },
+  );
 
   it("can stream a watch, which ends when the client cancels", async () => {
     const node = await start({ etcd: true });
@@ -174,7 +177,7 @@ it("recognizes an HTTP/1.1 request that arrives byte by byte with unusual header
   await expect.poll(() => socket.received.toString()).toMatch(/^HTTP\/1.1 200/);
 });
 
-describe.runIf(hasOpenssl)("a failed TLS handshake", () => {
+describe.runIf(hasOpenssl)("a failed TLS handshake (needs openssl)", () => {
   it.each([
     { name: "plaintext", says: /HTTP_REQUEST \(the peer uses plaintext/ },
     { name: "no certificate", says: /requires a client certificate/ },

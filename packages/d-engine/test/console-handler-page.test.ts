@@ -36,7 +36,7 @@ const basicLogin: RequestHandler = ({ headers }, response, next) => {
   else response.status(401).set("www-authenticate", "Basic").send("<p>Who are you?</p>");
 };
 
-describe.skipIf(!hasChromium)("the console inside an application, in a browser", () => {
+describe.skipIf(!hasChromium)("the console inside an application (needs Chromium)", () => {
   let engine: EmbeddedEngine;
   let browser: Browser;
   const servers: Server[] = [];

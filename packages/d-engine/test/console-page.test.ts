@@ -14,7 +14,7 @@ if (!hasChromium) reportSkipped("a browser", "no chromium (Debian: chromium)");
 /** A stored XSS payload. */
 const markup = "<img src=x onerror=alert(1)><script>alert(1)</script>";
 
-describe.skipIf(!hasChromium)("the console in a browser", () => {
+describe.skipIf(!hasChromium)("the console in a browser (needs Chromium)", () => {
   let folder: string;
   let cluster: ThreeEngines;
   let leader: EmbeddedEngine;

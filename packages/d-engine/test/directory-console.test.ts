@@ -100,7 +100,7 @@ describe("d-engine console next to an application", () => {
     expect(status).toBe(421);
   });
 
-  describe.skipIf(!hasChromium)("in a browser", () => {
+  describe.skipIf(!hasChromium)("in a browser (needs Chromium)", () => {
     let browser: Browser;
     const open = (tab: string) =>
       browser.page.locator("#tabs").getByRole("link", { name: tab }).click();

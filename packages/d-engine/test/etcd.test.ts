@@ -56,7 +56,7 @@ describe("an engine's etcd API", () => {
     expect(new TextDecoder().decode((await reader.read()).value)).toContain('"error"');
   });
 
-  it.runIf(hasOpenssl)("serves both gRPC and JSON over TLS", async () => {
+  it.runIf(hasOpenssl)("serves both gRPC and JSON over TLS (needs openssl)", async () => {
     const authority = new Authority(directory);
     const own = authority.issue("node", "IP:127.0.0.1");
     const tls = { tlsCert: own.certFile, tlsKey: own.keyFile, tlsCa: authority.caFile };
@@ -100,20 +100,25 @@ describe("an engine's etcd API", () => {
     expect(engine.localNode.status().revision).toBe(1);
   });
 
-  it.runIf(hasEtcdctl)("shares keys between etcdctl and native clients", async () => {
-    await using engine = await start(true);
-    const env = { ...process.env, ETCDCTL_API: "3" };
-    const etcdctl = async (...args: string[]): Promise<string> => {
-      const { stdout } = await run("etcdctl", [`--endpoints=${engine.address}`, ...args], { env });
-      return stdout.trim();
-    };
-    expect(await etcdctl("put", "config/rate", "100")).toBe("OK");
-    const client = engine.client();
-    expect(new TextDecoder().decode(await client.get("config/rate"))).toBe("100");
-    await client.put("config/rate", "200");
-    expect(await etcdctl("get", "--prefix", "config/")).toBe("config/rate\n200");
-    expect(await etcdctl("compaction", "3")).toBe("compacted revision 3");
-    expect(await etcdctl("endpoint", "status")).toContain("3.6.11");
-    expect(await etcdctl("del", "config/rate")).toBe("1");
-  });
+  it.runIf(hasEtcdctl)(
+    "shares keys between etcdctl and native clients (needs etcdctl)",
+    async () => {
+      await using engine = await start(true);
+      const env = { ...process.env, ETCDCTL_API: "3" };
+      const etcdctl = async (...args: string[]): Promise<string> => {
+        const { stdout } = await run("etcdctl", [`--endpoints=${engine.address}`, ...args], {
+          env,
+        });
+        return stdout.trim();
+      };
+      expect(await etcdctl("put", "config/rate", "100")).toBe("OK");
+      const client = engine.client();
+      expect(new TextDecoder().decode(await client.get("config/rate"))).toBe("100");
+      await client.put("config/rate", "200");
+      expect(await etcdctl("get", "--prefix", "config/")).toBe("config/rate\n200");
+      expect(await etcdctl("compaction", "3")).toBe("compacted revision 3");
+      expect(await etcdctl("endpoint", "status")).toContain("3.6.11");
+      expect(await etcdctl("del", "config/rate")).toBe("1");
+    },
+  );
 });

@@ -86,7 +86,7 @@ class GroupedLoad {
 }
 
 // Windows has neither SIGSTOP nor a SIGTERM that a process can handle.
-describe.skipIf(isWindows)("workers in real processes", () => {
+describe.skipIf(isWindows)("workers in real processes (needs Unix)", () => {
   it("keep a queue's history through a takeover, both stored figures and pending ones", async () => {
     const store = sharedStore();
     await using processes = new JobProcesses({ store, ...BUSY });

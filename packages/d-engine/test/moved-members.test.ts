@@ -106,7 +106,7 @@ describe("a cluster whose members change address", () => {
   });
 
   it.skipIf(!hasOpenssl)(
-    "stays reachable by a client when members move to hosts with their own certificates",
+    "stays reachable by a client when members move to hosts with their own certificates (needs openssl)",
     async () => {
       const authority = new Authority(temporaryDirectory());
       const certificateOf = (host: string): Partial<EngineConfig> => {

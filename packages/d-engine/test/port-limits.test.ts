@@ -92,7 +92,7 @@ describe("a node's port limits", () => {
     operators[1]?.close();
   });
 
-  it.runIf(hasOpenssl)("end a TLS handshake that stalls halfway", async () => {
+  it.runIf(hasOpenssl)("end a TLS handshake that stalls halfway (needs openssl)", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);
     const { certFile, keyFile } = authority.issue("node", "IP:127.0.0.1");
@@ -119,22 +119,25 @@ describe("a node's port limits", () => {
     expect(text).toMatch(/d_engine_connections\{port="clients".*\} 1\n/);
   });
 
-  it.runIf(hasOpenssl)("do not let a stalled TLS handshake delay shutdown", async () => {
-    const base = temporaryDirectory();
-    const { certFile, keyFile } = new Authority(base).issue("node", "IP:127.0.0.1");
-    const listen = `127.0.0.1:${await freePort()}`;
-    const engine = await readyEngine({ listen, tlsCert: certFile, tlsKey: keyFile });
-    const half = await RawSocket.open(listen);
-    half.send(Buffer.from("160301020001", "hex"));
-    await connect([listen], { tls: { ca: readFileSync(certFile) }, readyTimeoutMs: 200 }).catch(
-      String,
-    );
-    const since = performance.now();
-    await engine.close();
-    await half.closed;
-    // Well below the five-second grace period for in-flight calls.
-    expect(performance.now() - since).toBeLessThan(3_000);
-  });
+  it.runIf(hasOpenssl)(
+    "do not let a stalled TLS handshake delay shutdown (needs openssl)",
+    async () => {
+      const base = temporaryDirectory();
+      const { certFile, keyFile } = new Authority(base).issue("node", "IP:127.0.0.1");
+      const listen = `127.0.0.1:${await freePort()}`;
+      const engine = await readyEngine({ listen, tlsCert: certFile, tlsKey: keyFile });
+      const half = await RawSocket.open(listen);
+      half.send(Buffer.from("160301020001", "hex"));
+      await connect([listen], { tls: { ca: readFileSync(certFile) }, readyTimeoutMs: 200 }).catch(
+        String,
+      );
+      const since = performance.now();
+      await engine.close();
+      await half.closed;
+      // Well below the five-second grace period for in-flight calls.
+      expect(performance.now() - since).toBeLessThan(3_000);
+    },
+  );
 
   it.each([
     [{ requestBytesMax: 1024 * 1024 }, "requestBytesMax (1048576) must hold the largest command"],

@@ -14,7 +14,7 @@ const withIds = (...ids: string[]) => ids.map((id) => ({ id, data: null }));
 const markup = (field: string) => `<img src=x onerror=alert(1)>${field}/?#%&\u202e`;
 const shown = (field: string) => markup(field).replace("\u202e", String.raw`\u202e`);
 
-describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
+describe.skipIf(!hasChromium)("the pages of queues and jobs (needs Chromium)", () => {
   let engine: EmbeddedEngine;
   /** Has only `reports`, whose steps start first because they are named after five seconds. */
   let healthy: EmbeddedEngine;

@@ -21,7 +21,7 @@ const prefix = "my app/50% ü+&=?#'(*)/";
 const location = `s3://bucket/${prefix}`;
 const backupKey = "a secret of enough length";
 
-describe.skipIf(!hasMinio)("scheduled backups to MinIO", () => {
+describe.skipIf(!hasMinio)("scheduled backups to MinIO (needs MinIO)", () => {
   let folder: string;
   let s3: MinioServer;
   let variables: Record<string, string>;

@@ -141,7 +141,7 @@ describe("processes that share a directory", () => {
   });
 
   it.skipIf(user === undefined)(
-    "get a clear error if the host process runs as another user",
+    "get a clear error if the host process runs as another user (needs root)",
     async () => {
       mkdirSync(directory);
       chmodSync(root, 0o755);

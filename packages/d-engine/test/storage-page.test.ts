@@ -8,7 +8,7 @@ import { type Browser, hasChromium, openBrowser } from "./chromium.js";
 
 const markup = "<img src=x onerror=alert(1)>";
 
-describe.skipIf(!hasChromium)("the Storage and Keys tabs", () => {
+describe.skipIf(!hasChromium)("the Storage and Keys tabs (needs Chromium)", () => {
   let dataDir: string;
   let engine: EmbeddedEngine;
   let browser: Browser;

@@ -10,7 +10,7 @@ import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 const clusterSecret = "a secret of the cluster";
 
-describe.skipIf(!hasOpenssl)("a cluster with TLS", () => {
+describe.skipIf(!hasOpenssl)("a cluster with TLS (needs openssl)", () => {
   it("supports joins, forwarding, watches and admin calls with mutual TLS", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);
@@ -177,15 +177,18 @@ describe("a member that the others refuse", () => {
     await expect.poll(() => refused.localNode.health().ready).toBe(true);
   });
 
-  it.skipIf(!hasOpenssl)("is not ready if it hears the leader but cannot call it", async () => {
-    const base = temporaryDirectory();
-    const authority = new Authority(base);
-    const { refused } = await restartWith(
-      (id) => settingsOf(authority, authority.issue(`node-${id}`, "IP:127.0.0.1")),
-      { tlsCa: new Authority(base, "other-ca").caFile },
-      /^the TLS handshake with node [12] failed/,
-    );
-    await expect.poll(() => refused.localNode.status().leaderId).toBeDefined();
-    expect(refused.localNode.health().ready).toBe(false);
-  });
+  it.skipIf(!hasOpenssl)(
+    "is not ready if it hears the leader but cannot call it (needs openssl)",
+    async () => {
+      const base = temporaryDirectory();
+      const authority = new Authority(base);
+      const { refused } = await restartWith(
+        (id) => settingsOf(authority, authority.issue(`node-${id}`, "IP:127.0.0.1")),
+        { tlsCa: new Authority(base, "other-ca").caFile },
+        /^the TLS handshake with node [12] failed/,
+      );
+      await expect.poll(() => refused.localNode.status().leaderId).toBeDefined();
+      expect(refused.localNode.health().ready).toBe(false);
+    },
+  );
 });

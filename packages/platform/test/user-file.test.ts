@@ -27,7 +27,7 @@ describe.each([
     await expect(read(path)).rejects.toThrow(`${path} is too large (limit 100000 bytes)`);
   });
 
-  it.skipIf(isWindows)("stops reading a device at the limit", async () => {
+  it.skipIf(isWindows)("stops reading a device at the limit (needs Unix)", async () => {
     await expect(read("/dev/zero")).rejects.toThrow("/dev/zero is too large");
   });
 });

@@ -25,7 +25,7 @@ async function listening(
 }
 
 describe("Http2Channel", () => {
-  describe.skipIf(!hasOpenssl)("a channel over TLS", () => {
+  describe.skipIf(!hasOpenssl)("a channel over TLS (needs openssl)", () => {
     let directory: string;
     let authority: Authority;
     let other: Authority;

@@ -93,19 +93,25 @@ describe("a file from etcdctl snapshot save", () => {
     expect(refusal).toMatchObject({ code: 1, err: expect.stringContaining("truncated") });
   });
 
-  it.runIf(hasEtcd)("of etcd is restored with its keys, leases and logins", async () => {
-    await using bed = new ServeBed();
-    await using etcd = await EtcdProcess.start();
-    await fill(etcd);
-    await expectRestored(bed, await save(etcd.address, join(bed.folder, "etcd.db")));
-  });
+  it.runIf(hasEtcd)(
+    "of etcd is restored with its keys, leases and logins (needs etcd)",
+    async () => {
+      await using bed = new ServeBed();
+      await using etcd = await EtcdProcess.start();
+      await fill(etcd);
+      await expectRestored(bed, await save(etcd.address, join(bed.folder, "etcd.db")));
+    },
+  );
 
-  it.runIf(hasEtcd)("does not bring back the logins from before a move to etcd", async () => {
-    await using bed = new ServeBed();
-    await using etcd = await EtcdProcess.start(await ownBackup(bed));
-    expect(await etcd.ask(Auth.method.userDelete, { name: "app" })).toHaveProperty("answer");
-    const file = await save(etcd.address, join(bed.folder, "etcd.db"), { asRoot: false });
-    const { auth } = (await readEtcdFile(file, { withLogins: true })).state;
-    expect([auth.enabled, ...auth.users.keys()]).toEqual([false, "root"]);
-  });
+  it.runIf(hasEtcd)(
+    "does not bring back the logins from before a move to etcd (needs etcd)",
+    async () => {
+      await using bed = new ServeBed();
+      await using etcd = await EtcdProcess.start(await ownBackup(bed));
+      expect(await etcd.ask(Auth.method.userDelete, { name: "app" })).toHaveProperty("answer");
+      const file = await save(etcd.address, join(bed.folder, "etcd.db"), { asRoot: false });
+      const { auth } = (await readEtcdFile(file, { withLogins: true })).state;
+      expect([auth.enabled, ...auth.users.keys()]).toEqual([false, "root"]);
+    },
+  );
 });

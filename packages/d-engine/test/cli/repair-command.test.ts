@@ -254,7 +254,7 @@ describe("d-engine repair", () => {
   });
 
   it.skipIf(process.getuid?.() !== 0)(
-    "refuses to repair as a user other than the directory's owner",
+    "refuses to repair as a user other than the directory's owner (needs root)",
     async () => {
       await fill(3);
       chownSync(dataDir, 12345, 12345);

@@ -7,7 +7,7 @@ import { runCli } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";
 import { engineIn, temporaryDirectory } from "../engine-in.js";
 
-describe.skipIf(!hasOpenssl)("commands over TLS", () => {
+describe.skipIf(!hasOpenssl)("commands over TLS (needs openssl)", () => {
   it("present a client certificate, trust the given CA, and report a missing file", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);

@@ -102,7 +102,7 @@ it("rehearses a guest's first writes without an error", () => {
   expect(rehearseWrites).not.toThrow();
 });
 
-describe.skipIf(process.platform === "win32")("frames between a guest and its host", () => {
+describe.skipIf(process.platform === "win32")("the frames of a guest (needs Unix)", () => {
   it("carry a burst of writes of any size in order", async () => {
     const { write, written } = await hostAndGuest();
     const sizeOf = (at: number) => (at % 500 === 0 ? 3_000_000 : (at * 7919) % 3_000);

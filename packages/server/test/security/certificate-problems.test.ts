@@ -6,7 +6,7 @@ import { NodeSecurity } from "../../src/security/node-security.js";
 import { SECURITY_DEFAULTS, type SecuritySettings } from "../../src/security/security-settings.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 
-describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
+describe.skipIf(!hasOpenssl)("a certificate that members would reject (needs openssl)", () => {
   let directory: string;
   let authority: Authority;
   let certificates: Readonly<Record<string, Issued>>;

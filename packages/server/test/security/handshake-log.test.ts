@@ -11,7 +11,7 @@ import { joinTransport } from "../../src/security/outbound.js";
 import { resolveSettings } from "../../src/settings/options.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 
-describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes", () => {
+describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes (needs openssl)", () => {
   let directory: string;
   let authority: Authority;
   let good: Issued;

@@ -63,7 +63,7 @@ describe("securityConflicts", () => {
   });
 });
 
-describe.skipIf(!hasOpenssl)("a node's TLS certificate loader", () => {
+describe.skipIf(!hasOpenssl)("a node's TLS certificate loader (needs openssl)", () => {
   let directory: string;
   let authority: Authority;
   let node: Issued;

@@ -15,7 +15,7 @@ import { startTestServer, type TestServer } from "../test-server.js";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";
 const readK = Buffer.from("12016b", "hex");
 
-describe.runIf(hasOpenssl)("a server that enforces connection limits over TLS", () => {
+describe.runIf(hasOpenssl)("the limits on connections over TLS (needs openssl)", () => {
   let directory: string;
   let authority: Authority;
   let issued: Issued;
