@@ -18,7 +18,7 @@ export const GROUPS = {
   interop: [
     "tools/checks/{interop,packages,platforms}/**/*.test.ts",
     "tools/checks/readme{,-servers}.test.ts",
-    "tools/checks/compatibility/programs/earlier-releases.test.ts",
+    "tools/checks/compatibility/programs/programs.test.ts",
     "tools/checks/compatibility/stored-data/{later-releases,interrupted-conversion}.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",

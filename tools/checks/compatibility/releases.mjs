@@ -48,6 +48,14 @@ export const RELEASES = [
     hasJobs: true,
     hasSteps: true,
   },
+  {
+    version: "0.5.0",
+    commit: "514066ae",
+    formats: { log: 1, directory: 2, snapshot: 1 },
+    sharesDirectories: true,
+    hasJobs: true,
+    hasSteps: true,
+  },
 ];
 
 /**

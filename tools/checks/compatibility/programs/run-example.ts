@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { compileFolder } from "../../readme/compile-folder.js";
 import type { Release } from "./releases.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
@@ -25,19 +26,33 @@ const settings = `export default {
  */
 const nextTest = `import { join } from "node:path";
 import { expect, it } from "vitest";
-import { POST } from "./app/visits/route.js";
-import { register } from "./instrumentation.js";
 
 it("examples/next counts visits", async () => {
   process.env.NEXT_RUNTIME = "nodejs";
   process.env.DATA_DIR = join(import.meta.dirname, "data");
-  await register();
+  await (await import("./instrumentation.js")).register();
+  const { POST } = await import("./app/visits/route.js");
   expect(await (await POST()).json()).toEqual({ visits: 1 });
   expect(await (await POST()).json()).toEqual({ visits: 2 });
 });
 `;
 
-/** `examples/web-app` stores this field in its sessions; in the checkout a test of the adapters declares it. */
+/** Like `nextTest`. */
+const svelteKitTest = `import { join } from "node:path";
+import { expect, it } from "vitest";
+
+it("examples/sveltekit ships an order", async () => {
+  process.env.DATA_DIR = join(import.meta.dirname, "data");
+  await import("./src/hooks.server.js");
+  const { GET, POST } = await import("./src/routes/orders/+server.js");
+  const request = new Request("http://localhost/orders", { method: "POST", body: "book" });
+  const { id } = await (await POST({ request })).json();
+  const response = await GET({ request: new Request("http://localhost/orders?id=" + id) });
+  expect(await response.json()).toEqual({ result: "shipped book" });
+});
+`;
+
+/** `examples/web-app` stores this field in its sessions, and declares it only since 0.5.0. */
 const sessionTypes = `import "express-session";
 
 declare module "express-session" {
@@ -60,7 +75,7 @@ export const freeAddress = async (): Promise<string> => "127.0.0.1:" + (await fr
 `,
 };
 
-/** Replaces the helpers with which CI leaves out slow tests. A released example always runs. */
+/** Replaces the helpers with which the CI of 0.4.0 and 0.5.0 left out slow tests. */
 const selectionHelpers = {
   "tools/checks/sample.ts":
     "export const sample = <T>(all: readonly T[], _oneIn?: number) => all;\n",
@@ -71,10 +86,11 @@ const selectionHelpers = {
 export const ONLY_TYPE_CHECKED: readonly string[] = ["bullmq-from-redis"];
 
 /** The examples of a release with their tests and support files, by path. */
-function exampleFiles({ files }: Release): Map<string, string> {
+export function exampleFiles({ files }: Release): Map<string, string> {
   const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
   if (found.has("examples/next/package.json")) found.set("examples/next/next.test.ts", nextTest);
-  if (found.has("examples/web-app/app.mjs")) found.set("session-data.d.ts", sessionTypes);
+  if (found.has("examples/sveltekit/package.json"))
+    found.set("examples/sveltekit/sveltekit.test.ts", svelteKitTest);
   if (found.has("examples/bank.test.ts")) {
     for (const [path, text] of Object.entries(bankHelpers)) found.set(path, text);
   }
@@ -85,28 +101,45 @@ function exampleFiles({ files }: Release): Map<string, string> {
   return found.set("vitest.config.mjs", settings);
 }
 
-/** Like `exampleFiles`, minus examples that have their own tsconfig.json, which their tests compile. */
-export function typeCheckedFiles(release: Release): [string, string][] {
-  const isOwnProject = (path: string): boolean =>
-    release.files.has(`${path.split("/", 2).join("/")}/tsconfig.json`);
-  return [...exampleFiles(release)].filter(([path]) => !isOwnProject(path));
+/**
+ * Type-checks these examples in one run, in the empty `folder`. Leaves out examples that have their own
+ * tsconfig.json, which their tests compile, and the configuration of frameworks.
+ *
+ * @returns the compiler's errors
+ */
+export function compileExamples(
+  examples: readonly { readonly release: Release; readonly name: string }[],
+  folder: string,
+): string[] {
+  // With a manifest, "d-engine" is the workspace, whose types are those of `@d-engine/*`.
+  const manifest = JSON.stringify({ type: "module" });
+  writeFiles(folder, [
+    ["package.json", manifest],
+    ["session-data.d.ts", sessionTypes],
+  ]);
+  for (const { release, name } of examples) {
+    if (release.files.has(`examples/${name}/tsconfig.json`)) continue;
+    const own = [...release.files].filter(
+      ([path]) => path.startsWith(`examples/${name}/`) && !path.includes(".config."),
+    );
+    writeFiles(join(folder, release.name), own);
+  }
+  // The examples for frameworks import without file extensions.
+  const resolution = { module: "preserve", moduleResolution: "bundler" };
+  const strictness = { allowJs: true, checkJs: true, noImplicitAny: true };
+  return compileFolder(folder, { ...resolution, ...strictness, noEmit: true });
 }
 
-/** Lays out a release's examples in `folder`, with the compiler where their tests look for it. */
-export function writeExamples(release: Release, folder: string): void {
-  for (const [path, text] of exampleFiles(release)) {
+function writeFiles(folder: string, files: Iterable<readonly [string, string]>): void {
+  for (const [path, text] of files) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);
   }
-  const compiler = join("node_modules", "typescript");
-  mkdirSync(join(folder, "node_modules"));
-  symlinkSync(join(root, compiler), join(folder, compiler), "junction");
 }
 
 /**
- * Runs a release's tests for one of its examples.
+ * Runs a release's tests for one of its examples, in the empty `folder`.
  *
- * @param folder prepared by `writeExamples`
  * @returns the failures, if any
  */
 export async function runExample(
@@ -114,6 +147,11 @@ export async function runExample(
   name: string,
   folder: string,
 ): Promise<string[]> {
+  writeFiles(folder, exampleFiles(release));
+  // The tests look for the compiler here.
+  const compiler = join("node_modules", "typescript");
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(join(root, compiler), join(folder, compiler), "junction");
   const tests = [...exampleFiles(release)].filter(([path]) => path.endsWith(".test.ts"));
   const own = tests.filter(([path]) => path.startsWith(`examples/${name}/`));
   // In shared test files, titles start with the example's name, quoted if interpolated.

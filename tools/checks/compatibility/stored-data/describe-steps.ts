@@ -3,11 +3,19 @@ import type { EngineClient } from "d-engine";
 import { type Queue, queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { Fixture, fixturesOf } from "./describe-fixtures.js";
+import { UNRECEIVED } from "./fill-steps.js";
 import { HOUR_MS } from "./job-content.js";
-import { openStepQueues, readSteps, type StepQueues, stepHandler } from "./step-handlers.js";
+import {
+  openStepQueues,
+  readOutput,
+  readSteps,
+  type StepQueues,
+  stepHandler,
+} from "./step-handlers.js";
 
 /** The fixtures that `fill-steps.ts` has filled. */
-const withSteps = ["killed-with-steps", "continuous-backup"];
+const withSteps = ["killed-with-steps", "continuous-backup", "killed-with-journals"];
+const patience = { timeoutMs: 20_000 };
 
 /** The node that the tests of one fixture share. Each test finishes only its own jobs. */
 interface Opened extends StepQueues {
@@ -38,9 +46,11 @@ export function describeSteps(version: string): void {
     it("are inspected as the release inspected them", async () => {
       expect(await readSteps(opened)).toMatchObject(content);
     });
-    testSignals(opened);
-    testChildren(opened);
-    testDedupeAndTimes(opened);
+    const tests =
+      name === "killed-with-journals"
+        ? [testJournals, testStreams]
+        : [testSignals, testChildren, testDedupeAndTimes];
+    for (const test of tests) test(opened);
   });
 }
 
@@ -140,6 +150,74 @@ function testDedupeAndTimes(opened: Opened): void {
   });
 }
 
+function testJournals(opened: Opened): void {
+  // This comes first, because any worker continues the canceled job.
+  it("throw a pending graceful cancellation into the handler, which undoes its work", async () => {
+    const canceled = resumed(["JobCanceledError", "release by new"]);
+    await expectFinish(opened, { canceled }, ["canceled: release", "canceled: last"]);
+  });
+
+  it.each([
+    ["caught", "RangeError"],
+    ["caught with attempts", "StepFailedError"],
+  ])("replay the catch block of the job %s, and not its failed step", async (id, name) => {
+    await opened.flows.send(id, "go", "sent");
+    const result = resumed([name, "the step went wrong", "fallback by old", "sent"]);
+    await expectFinish(opened, { [id]: result }, [`${id}: last`]);
+  });
+
+  it("keep the winner of a race whose loser has finished too", async () => {
+    await opened.flows.send("decided", "go", "sent");
+    const decided = resumed(["after fast by old", "slow", "sent"]);
+    await expectFinish(opened, { decided }, ["decided: last"]);
+  });
+
+  it("retry a step after its backoff, with its count of attempts and its idempotency key", async () => {
+    const { state, steps } = (await opened.flows.inspect("backoff"))!;
+    expect(state).toBe("delayed");
+    vi.setSystemTime(opened.recordedAt + 2 * HOUR_MS);
+    await using _ = opened.flows.work(stepHandler("new"), { onError: () => undefined });
+    // The release has thrown the key as the message of its error.
+    const idempotencyKey = steps.at(-1)!.error!.message;
+    expect(await opened.flows.result("backoff", patience)).toEqual(
+      resumed({ attempt: 3, idempotencyKey }),
+    );
+    await expect(opened.flows.result("backoff in vain", patience)).rejects.toMatchObject({
+      cause: { name: "StepFailedError", message: expect.stringContaining("after 3 attempts") },
+    });
+  });
+}
+
+function testStreams(opened: Opened): void {
+  it("receive each stored message once and in order, before a new one", async () => {
+    for (const id of ["received", UNRECEIVED[0]!])
+      expect(await opened.flows.post("mailbox", "again", { id })).toBe(false);
+    await opened.flows.post("mailbox", "end");
+    await opened.flows.send("mailbox", "go", "sent");
+    const mailbox = resumed(["received", ...UNRECEIVED, "end"]);
+    await expectFinish(opened, { mailbox }, ["mailbox: last"]);
+  });
+
+  it("continue their output after the stored values, and repeat none", async () => {
+    const stored = await readOutput(opened.flows, "output");
+    const value = { list: [1.5, "значение"] };
+    expect(stored).toMatchObject([
+      { value: "before by old" },
+      { step: "answer", value: "attempt 1" },
+      { step: "answer", value },
+      { step: "answer", kind: "restart", from: stored[1]?.cursor },
+      { step: "answer", value: "attempt 2" },
+      { step: "answer", value },
+      { value: "between by old" },
+    ]);
+    await opened.flows.send("output", "go", "sent");
+    await expectFinish(opened, { output: resumed(null) }, ["output: last"]);
+    const added = await readOutput(opened.flows, "output", stored.at(-1)!.cursor);
+    expect(added).toMatchObject([{ value: "after by new" }]);
+    expect(await readOutput(opened.flows, "output")).toEqual([...stored, ...added]);
+  });
+}
+
 /** The result of a job that the release has started and the current build has finished. */
 function resumed(middle: unknown): unknown[] {
   return ["first by old", middle, "last by new"];
@@ -160,7 +238,7 @@ async function finish({ flows, pieces }: Opened, ids: readonly string[]) {
   await using _parents = flows.work(stepHandler("new", runs));
   await using _children = pieces.work(stepHandler("new", runs));
   const results: Record<string, unknown> = {};
-  for (const id of ids) results[id] = await flows.result(id, { timeoutMs: 20_000 });
+  for (const id of ids) results[id] = await flows.result(id, patience);
   return { results, runs };
 }
 

@@ -3,14 +3,13 @@
  * so the process must be killed afterwards. `describe-jobs.ts` runs what is unfinished, also in the
  * fixtures of earlier releases: give new kinds of jobs queues of their own.
  */
-import { setTimeout as pause } from "node:timers/promises";
+import { until } from "@d-engine/harness";
 import type { Job } from "bullmq";
 import type { EngineClient } from "d-engine";
 import type { AddOptions } from "d-engine/jobs";
 import { dataOf, HOUR_MS, type JobPackages, NO_REDIS, resultOf } from "./job-content.js";
 
 const dayMs = 24 * HOUR_MS;
-const pollMs = 10;
 
 /**
  * Fills the queues in two halves, so that a snapshot taken `between` them and the log after it each
@@ -39,17 +38,13 @@ async function handle(name: string): Promise<object> {
   throw error;
 }
 
-export async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await pause(pollMs);
-}
-
 /** `mails` has no stored settings. */
 async function fillQueue({ queue }: JobPackages, client: EngineClient): Promise<void> {
   const mails = queue(client, "mails");
   const add = (id: string, options?: AddOptions) => mails.add(dataOf(id), { id, ...options });
   const start = async (id: string, state: string, options?: AddOptions) => {
     await add(id, options);
-    await until(async () => (await mails.get(id))?.state === state);
+    await until(`a job to be ${state}`, async () => (await mails.get(id))?.state === state);
   };
   mails.work(({ id }) => handle(id), { concurrency: 2, onError: () => undefined });
   await start("completed", "completed");
@@ -98,7 +93,7 @@ async function fillBullmqQueues(packages: JobPackages, client: EngineClient): Pr
   const add = (name: string, options = {}) => orders.add(name, dataOf(name), options);
   const start = async (name: string, state: string, options = {}) => {
     const job = await add(name, options);
-    await until(async () => (await job.getState()) === state);
+    await until(`a job to be ${state}`, async () => (await job.getState()) === state);
   };
   const processor = async (job: Job) => {
     if (job.name === "completed") await Promise.all([job.log("a line"), job.updateProgress(50)]);

@@ -1,14 +1,14 @@
 import type { EngineClient } from "d-engine";
 import { fillJobs } from "./fill-jobs.js";
-import { fillSteps } from "./fill-steps.js";
+import { fillJournals, fillSteps } from "./fill-steps.js";
 import { loadJobPackages, loadReleased } from "./released.js";
 import { openStepQueues } from "./step-handlers.js";
 import { SMALL } from "./stored-nodes.js";
 
 /**
  * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's
- * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs` or `steps`, it fills
- * job queues instead, and reports once when it has finished. `steps` also takes settings as JSON.
+ * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs`, `steps` or `journals`,
+ * it fills job queues instead, and reports once when it has finished. Settings may follow as JSON.
  */
 const callers = 8;
 const keysEach = 4;
@@ -45,15 +45,18 @@ if (role === "host") {
   // Without the history, `expected.json` is a fraction of the size.
   await client.compact((await client.put("last", "one")).revision);
   process.send?.("filled");
-} else if (role === "steps") {
+} else if (role === "steps" || role === "journals") {
   // A stack trace would store the paths of the recording machine.
   Error.stackTraceLimit = 0;
   const backUp = async () => JSON.parse(settings).backupTo && (await started.admin.backUp());
-  const { queue } = await loadJobPackages(checkout);
-  await fillSteps(openStepQueues(queue, client), async (changes) => {
-    if (changes === changesInSnapshot) await started.admin.saveSnapshot();
-    await backUp();
-  });
+  const queues = openStepQueues((await loadJobPackages(checkout)).queue, client);
+  if (role === "journals") await fillJournals(queues, () => started.admin.saveSnapshot());
+  else {
+    await fillSteps(queues, async (changes) => {
+      if (changes === changesInSnapshot) await started.admin.saveSnapshot();
+      await backUp();
+    });
+  }
   await client.compact((await client.put("last", "one")).revision);
   await backUp();
   process.send?.("filled");

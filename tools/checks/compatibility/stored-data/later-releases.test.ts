@@ -2,6 +2,7 @@ import { sample } from "../../sample.js";
 import { FORMAT_CHANGES, VERSIONS } from "../releases.mjs";
 import { describeFixtures } from "./describe-fixtures.js";
 import { describeJobs } from "./describe-jobs.js";
+import { describeLines } from "./describe-lines.js";
 import { describeSteps } from "./describe-steps.js";
 
 for (const version of [
@@ -11,4 +12,5 @@ for (const version of [
   describeFixtures(version);
   describeJobs(version);
   describeSteps(version);
+  describeLines(version);
 }

@@ -41,6 +41,16 @@ export interface Expectation {
   readonly jobs?: { readonly recordedAt: number; readonly content: JobContent };
   /** The result of `readSteps`, and a time at which no wait had ended yet. */
   readonly steps?: { readonly recordedAt: number; readonly content: object };
+  readonly lines?: TwoLines;
+}
+
+/** The backups of two stores in one target. */
+export interface TwoLines {
+  /** The output of `snapshot list --json`, without locations. */
+  readonly listed: object;
+  /** The cluster id of the store that the first backup is of, and of the one restored from it. */
+  readonly original: string;
+  readonly restored: string;
 }
 
 export interface Opening {

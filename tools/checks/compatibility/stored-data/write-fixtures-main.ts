@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
+import { freeAddresses, until } from "@d-engine/harness";
 import { readEtcdContent } from "./etcd-content.js";
-import { until } from "./fill-jobs.js";
 import { readJobs } from "./job-content.js";
 import { packDirectory } from "./packed-directory.js";
 import { loadJobPackages, loadReleased, type Released } from "./released.js";
@@ -28,7 +28,6 @@ Usage: node tools/checks/compatibility/stored-data/dist/write-fixtures-main.js -
 
   --checkout DIR     a checkout of the released commit, built (npm ci && npm run build)
   --to DIR           where the fixtures go, such as tools/checks/compatibility/stored-data/released/0.3.0
-  --first-port N     the first of three free ports on 127.0.0.1 (default 19081)
   --only NAME        one of ${Object.keys(SCENARIOS).join(", ")}
 
 tools/checks/compatibility/record-main.mjs runs this for a release. Then format the JSON with "npm run fix".`;
@@ -46,7 +45,7 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
   try {
     const written = await SCENARIOS[name]!.write({ released, checkout, folder, addresses });
     const packed = written.directories.map(packDirectory);
-    const { repeatable = [], logins = [], acknowledged = [], opening } = written;
+    const { repeatable = [], logins = [], acknowledged = [], opening, lines } = written;
     const read = await readBack(packed, settings, join(folder, "copy"), written);
     const expectation: Expectation = {
       ...read,
@@ -54,6 +53,7 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
       logins,
       acknowledged,
       ...(opening && { opening }),
+      ...(lines && { lines }),
     };
     const target = join(to, name);
     rmSync(target, { recursive: true, force: true });
@@ -80,7 +80,13 @@ async function readBack(
   const engines = await startNodes(released.engine, configs);
   try {
     if (opening.hasDeadHolders) await locksReleased(engines[0]!.client());
-    await until(async () => engines.every(isConfirmed));
+    // The leases of a killed worker are revoked one at a time, and may have no keys.
+    if (hasJobs || hasSteps)
+      await until(
+        "the leases to end",
+        async () => (await engines[0]!.client().leases()).length === 0,
+      );
+    await until("the members to be confirmed", () => engines.every(isConfirmed));
     const own = await Promise.all(engines.map(readOwnKeys));
     await nodesReady(engines);
     const content = await readContent(engines[0]!);
@@ -118,7 +124,6 @@ const { values } = parseArgs({
   options: {
     checkout: { type: "string" },
     to: { type: "string" },
-    "first-port": { type: "string", default: "19081" },
     only: { type: "string" },
     help: { type: "boolean", default: false },
   },
@@ -128,8 +133,7 @@ if (values.help || checkout === undefined || to === undefined) {
   console.log(help);
   process.exitCode = values.help ? 0 : 2;
 } else {
-  const port = Number(values["first-port"]);
-  const addresses = [port, port + 1, port + 2].map((at) => `127.0.0.1:${at}`);
+  const addresses = await freeAddresses(3);
   const settings = { released: await loadReleased(checkout), checkout, to: resolve(to), addresses };
   for (const name of only === undefined ? Object.keys(SCENARIOS) : [only]) {
     await writeFixture(name, settings);

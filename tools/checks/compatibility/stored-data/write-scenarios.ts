@@ -16,7 +16,9 @@ import {
   readAddresses,
   SMALL,
   startNodes,
+  type TwoLines,
 } from "./stored-nodes.js";
+import { writeTwoLines } from "./write-two-lines.js";
 
 export interface ScenarioContext {
   readonly released: Released;
@@ -36,6 +38,7 @@ export interface Written extends Partial<Notes> {
   readonly hasJobs?: boolean;
   /** Whether the store has the queues of `fill-steps.ts`. */
   readonly hasSteps?: boolean;
+  readonly lines?: TwoLines;
 }
 
 interface Scenario {
@@ -63,8 +66,17 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "page-files": { since: "0.4.0", write: pageFiles },
   "page-files-with-jobs": { since: "0.4.0", write: pageFilesWithJobs },
   "linked-history": { since: "0.4.0", write: linkedHistory },
-  "killed-with-steps": { since: "0.4.0", write: killedWithSteps },
+  "killed-with-steps": { since: "0.4.0", write: (context) => killedWithSteps(context, "steps") },
   "continuous-backup": { since: "0.4.0", write: continuousBackup },
+  "killed-with-journals": {
+    since: "0.5.0",
+    write: (context) => killedWithSteps(context, "journals"),
+  },
+  "two-lines-after-undo": { since: "0.5.0", write: (context) => writeTwoLines(context, "undo") },
+  "two-lines-after-choice": {
+    since: "0.5.0",
+    write: (context) => writeTwoLines(context, "choice"),
+  },
 };
 
 async function oneNode(
@@ -168,9 +180,12 @@ async function killedWithJobs({ checkout, folder }: ScenarioContext): Promise<Wr
 }
 
 /** Kills a process whose jobs are paused at every kind of wait. */
-async function killedWithSteps({ checkout, folder }: ScenarioContext): Promise<Written> {
+async function killedWithSteps(
+  { checkout, folder }: ScenarioContext,
+  role: "steps" | "journals",
+): Promise<Written> {
   const dataDir = join(folder, "1");
-  await killAfter(1, forkNode(checkout, dataDir, "steps", { logTailBytes: 0 }));
+  await killAfter(1, forkNode(checkout, dataDir, role, { logTailBytes: 0 }));
   return { directories: [dataDir], hasSteps: true, opening: { hasDeadHolders: true } };
 }
 

@@ -2,15 +2,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { EngineClient } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
+import { freePort, until } from "@d-engine/harness";
 import { loadJobPackages } from "../stored-data/released.js";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 import { readMetrics } from "./metrics.js";
-import { QUEUE_ACTIONS, readActions, STORE_ACTIONS } from "./operator-actions.js";
+import { FAILURE_ACTIONS, QUEUE_ACTIONS, readActions, STORE_ACTIONS } from "./operator-actions.js";
 import { runAll } from "./outputs.js";
 import { consoleCall, factsOf, startSchedule } from "./pages.js";
 import type { Product } from "./product.js";
@@ -50,9 +49,6 @@ const listingCommands = `
   snapshot list FOLDER --json
   snapshot inspect FOLDER --json`;
 
-const pollMs = 50;
-const waitMsMax = 30_000;
-
 /**
  * Runs an application with jobs in every state, a lock and a schedule, and records what commands,
  * metrics and both kinds of console report about it. `backups` is the node's backup target.
@@ -89,7 +85,7 @@ export async function readApplication(
         ...(await runAll(product, queueCommands, backups, target)),
       },
       listings: {
-        ...metricsOf(/^d_engine_backup/),
+        ...metricsOf(/^d_engine_(?:backup|schedule)/),
         ...consoles.listings,
         ...(await runAll(product, listingCommands, backups, target)),
         ...(await runAll(product, "verify --json", backups, ["-e", node.listen])),
@@ -102,8 +98,10 @@ export async function readApplication(
       (await recipes.listSchedules(client)).schedules.some(({ name }) => name === "yearly"),
     );
     const run = (commands: string) => runAll(product, commands, backups, target);
+    Object.assign(queues, await readActions(QUEUE_ACTIONS, node.admin, run));
+    await failJobsInSteps(product.root, client);
     return {
-      queues: { ...queues, ...(await readActions(QUEUE_ACTIONS, node.admin, run)) },
+      queues: { ...queues, ...(await readActions(FAILURE_ACTIONS, node.admin, run)) },
       listings: { ...listings, ...(await readActions(STORE_ACTIONS, node.admin, run)) },
     };
   } finally {
@@ -161,6 +159,32 @@ async function pauseJobWithSteps(root: string, client: EngineClient): Promise<vo
   }
 }
 
+/** Leaves a queue without workers, whose jobs have output and a step that has failed or backs off. */
+async function failJobsInSteps(root: string, client: EngineClient): Promise<void> {
+  const payments = (await loadJobPackages(root)).queue(client, "payments");
+  for (const id of ["failed-1", "failed-2", "backing-off"]) await payments.add("ann", { id });
+  const worker = payments.work(
+    async (job) => {
+      await job.step("reserve", () => job.emit("reserved"));
+      const charge = () => {
+        job.emit({ cents: 500 });
+        throw new Error("the card was declined");
+      };
+      const backoff = { fixedMs: job.id === "backing-off" ? 3_600_000 : 1 };
+      await job.step("charge", charge, { attempts: 2, backoff });
+    },
+    { onError: () => undefined },
+  );
+  try {
+    await until("the jobs to fail", async () => {
+      const { failed, delayed } = await payments.counts();
+      return failed === 2 && delayed === 1;
+    });
+  } finally {
+    await worker.close();
+  }
+}
+
 /** Calls the node's console and that of `d-engine console`, which is also a guest to be listed. */
 async function readConsoles(root: string, { admin, dataDir }: InspectedNode) {
   const address = `127.0.0.1:${await freePort()}`;
@@ -200,13 +224,5 @@ async function readConsoles(root: string, { admin, dataDir }: InspectedNode) {
   } finally {
     child.kill("SIGTERM");
     await closed;
-  }
-}
-
-async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + waitMsMax;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`waited ${waitMsMax} ms for ${what}`);
-    await pause(pollMs);
   }
 }

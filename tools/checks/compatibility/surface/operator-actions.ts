@@ -45,6 +45,42 @@ export const QUEUE_ACTIONS: Actions = {
     queue delete uploads --json`,
 };
 
+const payments = { name: "payments" };
+/** Matches no job. A real key may change with a release. */
+const failure = "f-000000000000";
+
+export const FAILURE_ACTIONS: Actions = {
+  first: `
+    queue failures payments --json
+    queue search payments ann --limit 1 --json
+    queue output payments failed-1 --json
+    queue output payments failed-1 --follow --json
+    queue output payments missing --json
+    queue show payments --only backoff --json
+    queue show payments --failure ${failure} --json
+    queue show payments failed-1 --json
+    queue show payments backing-off --json
+    queue history payments --json`,
+  calls: [
+    ["queue", { ...payments, split: true }],
+    ["queue", { ...payments, failure }],
+    ["queue-failures", payments],
+    ["search-jobs", { ...payments, text: "ann" }],
+    ["job", { ...payments, id: "failed-1" }],
+    ["job-output", { ...payments, id: "failed-1" }],
+    ["post-message", { ...payments, id: "backing-off", value: "1" }],
+    ["retry-from-step", { ...payments, id: "failed-1", fromStep: "reserve" }],
+    ["retry-failure", { ...payments, failure }],
+    ["run-failure", { ...payments, failure }],
+    ["end-backoffs", payments],
+  ],
+  commands: `
+    queue retry payments failed-2 --from-step reserve --json
+    queue retry payments --failure ${failure} --json
+    queue run payments --failure ${failure} --json
+    queue run payments --only backoff --json`,
+};
+
 export const STORE_ACTIONS: Actions = {
   calls: [
     ["health"],
@@ -60,7 +96,8 @@ export const STORE_ACTIONS: Actions = {
     locks release missing --json
     schedules run yearly --json
     schedules run report --json
-    snapshot upload --json`,
+    snapshot upload --json
+    snapshot choose FOLDER --json`,
 };
 
 /** Records the responses of the console at `admin`, and the output of the commands. */

@@ -60,6 +60,10 @@ const commands = `
   user delete-token root build --json
   user get root --json
   user list --json
+  user add mailer --queue mails --key-prefix sent/ --new-token-file FOLDER/token --json
+  role grant-permission readers read --queue mails --lock invoices --json
+  role get mailer --json
+  role revoke-permission readers --queue mails --lock invoices --json
   auth status --json
   auth enable --json
   put a 1 --json
@@ -91,7 +95,10 @@ const localCommands = `
   snapshot restore FOLDER/backup --data-dir FOLDER/survivor --json
   rescue --data-dir FOLDER/survivor --json
   etcd export FOLDER/etcd.db --json
-  etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json`;
+  etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json
+  secure 127.0.0.1:9081 127.0.0.1:9082 --data-dir FOLDER/survivor --out FOLDER/secrets --json
+  put batch/1 1 --json
+  delete batch/ --prefix --batches --json`;
 
 /** Like `readOutputs` for `--data-dir`. Also records the variables that `lock` and `elect` set. */
 export async function readLocalOutputs(
@@ -112,7 +119,8 @@ export async function readLocalOutputs(
   return found;
 }
 
-const needsNoNode = /^(?:config|repair|rescue|snapshot (?:inspect|list|restore)|etcd import)/;
+const needsNoNode =
+  /^(?:config|repair|rescue|secure|snapshot (?:choose|inspect|list|restore)|etcd import)/;
 
 /** `target` is appended to each command that needs a node. */
 export async function runAll(

@@ -77,7 +77,7 @@ export const GROWING: ReadonlySet<string> = new Set([
 ]);
 
 /** Unexported unions that select members, as in `Pick`. They cannot be widened to `string`. */
-export const MEMBER_NAMES: ReadonlySet<string> = new Set(["PageCounter"]);
+export const MEMBER_NAMES: ReadonlySet<string> = new Set(["LaterCounter", "PageCounter"]);
 
 /**
  * Unexported classes that wire up a node's network or a client's recipes. Programs may only

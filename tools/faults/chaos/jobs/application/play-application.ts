@@ -9,8 +9,8 @@ import { applicationReport } from "./application-report.js";
 import { ApplicationRound } from "./application-round.js";
 import type { ShopEvent } from "./shop-events.js";
 
-/** The release 0.4.0, which is the first with steps and backups. */
-const oldRelease = "2ab8b308";
+/** The last release, 0.5.0. */
+const oldRelease = "514066ae";
 
 /** Runs the round `application`, prints its report, and resolves to whether it has passed. */
 export async function playApplication(
