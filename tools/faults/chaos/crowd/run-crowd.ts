@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { connect, connectAdmin } from "d-engine/client";
+import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { Site } from "../clients/site.js";
 import { DirectNetwork } from "../network/direct-network.js";
@@ -57,7 +57,6 @@ export async function runCrowd(options: CrowdOptions): Promise<CrowdReport> {
     await Promise.all(cluster.nodes.map((node) => cluster.start(node)));
     progress(`writing ${keys} keys`);
     await fill(addresses, keys);
-    await checkState(addresses);
     const before = cluster.elections;
     progress(`running the load for ${minutes} minutes`);
     const stalled = await startStalledReader((onLine) => start("stall", onLine));
@@ -85,20 +84,6 @@ async function fill(addresses: readonly string[], keys: number): Promise<void> {
   };
   await Promise.all(Array.from({ length: putsAtOnce }, write));
   await client.close();
-}
-
-/**
- * Runs the first state check, whose cost sets the interval of the later ones. Otherwise the load
- * would meet more checks than a long-running cluster does. Each saturates the machine for seconds,
- * because all three nodes hash their keys at once.
- */
-async function checkState(addresses: readonly string[]): Promise<void> {
-  await using admin = connectAdmin(addresses);
-  const { members } = await admin.verify({ timeoutMs: 120_000 });
-  const hashes = new Set(members.map(({ hash }) => hash));
-  if (hashes.size !== 1 || hashes.has(undefined)) {
-    throw new Error(`the state check failed after the fill: ${JSON.stringify(members)}`);
-  }
 }
 
 /** Starts the stalled reader, and freezes it once it has sent all its requests. */

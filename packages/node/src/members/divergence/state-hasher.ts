@@ -1,5 +1,5 @@
 import { type Clock, countWork, type LogIndex, type StateSnapshot } from "@d-engine/core";
-import { Pacer } from "../../driver/snapshots/pacer.js";
+import { FairShare } from "../../driver/snapshots/fair-share.js";
 import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
 
 /** The hash of a member's state as of one log entry. */
@@ -14,6 +14,8 @@ export interface StateHash {
 export interface StateHasherSetup {
   readonly clock: Clock;
   readonly crc32: (data: Uint8Array) => number;
+  /** Advances while the node serves writes. */
+  readonly lastApplied: () => LogIndex;
   /** Called with each finished hash, and the time that it kept the event loop busy. */
   readonly onHash: (hash: StateHash, busyMs: number) => void;
   /** Called if reading the state throws. */
@@ -23,7 +25,12 @@ export interface StateHasherSetup {
 /** A batch of this size takes well under a millisecond to hash. */
 const batchBytes = 64 * 1024;
 
-/** Hashes frozen states in time slices. A newer state replaces the one in progress. */
+/**
+ * Hashes frozen states. A newer state replaces the one in progress.
+ *
+ * All members hash at the same time, so a write would wait for a piece of that work at every hop.
+ * The pieces are therefore short, and get only a small share of a busy node's time.
+ */
 export class StateHasher {
   readonly #setup: StateHasherSetup;
   #current: StateSnapshot | undefined;
@@ -49,20 +56,20 @@ export class StateHasher {
   }
 
   async #hash(state: StateSnapshot): Promise<void> {
-    const { clock, crc32, onHash } = this.#setup;
-    const pacer = new Pacer(clock);
+    const { clock, crc32, lastApplied, onHash } = this.#setup;
+    const share = new FairShare(clock, lastApplied, () => 1);
     const digest = new Digest();
     let busyMs = 0;
     for (let isDone = false; !isDone; ) {
-      await pacer.turn();
+      await share.turn();
       if (this.#current !== state) return;
       const startMs = clock.nowMs();
-      do {
-        const records = state.next(batchBytes);
-        countWork("making a snapshot", records.length);
-        for (const { key, value } of records) digest.add(crc32(key), crc32(value));
-        isDone = records.length === 0;
-      } while (!isDone && !pacer.spent);
+      share.begin();
+      const records = state.next(batchBytes);
+      countWork("making a snapshot", records.length);
+      for (const { key, value } of records) digest.add(crc32(key), crc32(value));
+      isDone = records.length === 0;
+      share.end();
       busyMs += clock.nowMs() - startMs;
     }
     this.stop();
