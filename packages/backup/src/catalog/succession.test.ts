@@ -333,7 +333,8 @@ describe("a store that was started empty by mistake", () => {
     empty.apply({ kind: "leaseGrant", id: 1, ttlMs: hour, session: false });
     empty.put("worker", "", writes ? 0 : 1);
     await empty.backUp();
-    expect(await latestId(lost).catch(String)).toContain(writes ? ambiguous : lost.clusterId);
+    if (writes) await expect(latestId(lost)).rejects.toThrow(ambiguous);
+    else expect(await latestId(lost)).toBe(lost.clusterId);
   });
 
   it("does not replace a cluster with the same id", async () => {
