@@ -26,6 +26,8 @@ export interface ChaosClusterOptions extends NodeBuild {
   readonly nodeArgs?: readonly string[];
   /** Extra options for one node. */
   readonly argsOf?: (node: Host) => readonly string[];
+  /** @defaultValue the environment of this process */
+  readonly env?: NodeJS.ProcessEnv;
   /** Called with each log message. */
   readonly onLog?: (message: string, node: Host) => void;
   /** Called with each JSON event that a node prints. */
@@ -229,6 +231,7 @@ export class ChaosCluster {
       cli: cliOf(root, isWorkspace),
       prefix: network.commandPrefix(node),
       execArgs,
+      env: this.#options.env ?? process.env,
       logFile: join(folder, `node-${node}.log`),
       onLog: (message) => this.#onLog(node, message),
       onEvent: (event) => this.#options.onEvent?.(node, event),

@@ -7,5 +7,7 @@ export { hasMinio, MINIO_CREDENTIALS, minioVariables, startMinio } from "./minio
 export { NodeProcess, type NodeProcessOptions } from "./node-process.js";
 export { type Exit, Program } from "./program.js";
 export { removeInUse } from "./remove-in-use.js";
+export { printReport, progress, runTool, type ValuesOf } from "./run-tool.js";
 export { spawnScript } from "./spawn-script.js";
+export { option, UsageError } from "./tool-options.js";
 export { machineMs, PATIENCE_MS, retried, until } from "./until.js";

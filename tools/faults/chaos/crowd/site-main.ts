@@ -1,7 +1,7 @@
 /** Runs the clients of one role until stdin closes. */
 import { createHistogram } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect, type RemoteClient } from "d-engine/client";
+import { connect, isEngineError, type RemoteClient } from "d-engine/client";
 import { type CrowdLine, type CrowdSiteOptions, keyAt } from "./site-options.js";
 
 const options = JSON.parse(process.argv[2]!) as CrowdSiteOptions;
@@ -59,9 +59,14 @@ async function read(client: RemoteClient): Promise<void> {
   const walk = async () => {
     while (!isOver) {
       await timed(performance.now(), async () => {
-        for await (const _ of client.pages(all, { limit: 1_000 })) {
-          if (isOver) return;
-          await pause(100);
+        try {
+          for await (const _ of client.pages(all, { limit: 1_000 })) {
+            if (isOver) return;
+            await pause(100);
+          }
+        } catch (error) {
+          // A walk of several minutes may outlast the history of its revision, as documented.
+          if (!isEngineError(error, "COMPACTED")) throw error;
         }
       });
     }

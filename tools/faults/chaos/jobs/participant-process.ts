@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CalledProcess, type Calls, type Exit } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
+import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.js";
 import type { ApplicationOptions } from "./application/application-plan.js";
 import type { FeatureOptions } from "./features/feature-plan.js";
 import type { PlanOptions } from "./plan.js";
@@ -37,7 +38,9 @@ export class ParticipantProcess<Role> extends CalledProcess<Role> {
 
   /** Calls `onCrash` with the end of the output if the process exits without being killed. */
   constructor(setup: ParticipantSetup, onCrash: (message: string) => void) {
-    super({ execArgs: ["--expose-gc"], script, args: [JSON.stringify(setup)] });
+    const isMeasured = setup.planOptions.round === "application";
+    const env = { ...process.env, ...(isMeasured && MEASURED_ENVIRONMENT) };
+    super({ env, execArgs: ["--expose-gc"], script, args: [JSON.stringify(setup)] });
     void this.exited.then(() => this.isKilled || onCrash(this.exitMessage));
   }
 

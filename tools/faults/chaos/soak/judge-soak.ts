@@ -1,90 +1,83 @@
-import { calmLoads, cpuPerCall } from "./calls.js";
-import { livesOf } from "./lives.js";
-import {
-  type About,
-  excessesOf,
-  inMebibytes,
-  type Measure,
-  measure,
-  measureAll,
-  PROCESS_QUANTITIES,
-  type Quantity,
-} from "./measures.js";
-import type { NodeLine, SoakLine } from "./soak-lines.js";
-import type { Point } from "./trend.js";
+import { type Growth, growthsOf, type Limits, leaksOf, MIB } from "../leaks/growth.js";
+import type { LoadLine, NodeLine, SoakLine } from "./soak-lines.js";
 
 export interface SoakVerdict {
-  /** Broken guarantees, and quantities that grow too fast. */
-  readonly problems: readonly string[];
+  /** Broken guarantees, and quantities that have grown too much. */
+  readonly violations: readonly string[];
   /** Empty if the run was too short to judge. */
-  readonly measures: readonly Measure[];
+  readonly growths: readonly Growth[];
+  /** The CPU time of a call at the end of the run, as a multiple of that in its middle. */
+  readonly slowdown?: number;
 }
 
-/**
- * The minimum length of the second half. Less shows no trend, because purges come only every two
- * minutes.
- */
-const judgedMinutesMin = 10;
+/** In a shorter run, caches and logs have not filled by its middle. */
+export const JUDGED_MINUTES_MIN = 20;
+/** The parts of a run that are compared. Each spans several faults and purges of the log. */
+const parts = [
+  { from: 0.35, to: 0.55 },
+  { from: 0.8, to: 1 },
+] as const;
+const limits: Limits<NodeLine> = {
+  heapBytes: 1.5 * MIB,
+  bufferBytes: 2 * MIB,
+  nativeBytes: 4 * MIB,
+  descriptors: 4,
+  diskBytes: 2 * MIB,
+};
+const slowdownMax = 1.5;
 
-const nodeQuantities: readonly Quantity<NodeLine>[] = [
-  ...PROCESS_QUANTITIES,
-  { what: "disk", unit: "MiB", bound: 4, of: (line) => inMebibytes(line.diskBytes) },
-];
-/** Allowed growth, in percent per hour. */
-const latencyBound = 50;
-const cpuBound = 30;
-
-/** Evaluates a run's record: its reported problems, and whether anything grew over time. */
+/** Evaluates a run's record: its reported problems, and whether anything grew with its calls. */
 export function judgeSoak(lines: readonly SoakLine[]): SoakVerdict {
   const found = lines.filter((line) => line.kind === "found").map(({ problem }) => problem);
   if (!lines.some(({ kind }) => kind === "end")) found.push("the run did not finish");
-  const measures = measuresOf(lines);
-  return { problems: [...found, ...excessesOf(measures)], measures };
-}
-
-/** Measures only the second half, because memory, caches and logs fill to their limits at first. */
-function measuresOf(lines: readonly SoakLine[]): readonly Measure[] {
+  const run = lines.find((line) => line.kind === "run");
   const loads = lines.filter((line) => line.kind === "load");
-  const faults = lines.filter((line) => line.kind === "fault");
+  if (run === undefined || run.minutes < JUDGED_MINUTES_MIN)
+    return { violations: found, growths: [] };
+  const endS = loads.at(-1)?.atS ?? 0;
+  const within = <Line extends { atS: number }>(all: readonly Line[], from: number, to: number) =>
+    all.filter(({ atS }) => atS >= from * endS && atS <= to * endS);
+  const inParts = <Line extends { atS: number }>(all: readonly Line[]) =>
+    parts.map(({ from, to }) => within(all, from, to)) as [Line[], Line[]];
   const readings = lines.filter((line) => line.kind === "node");
-  const untilS = loads.at(-1)?.atS ?? 0;
-  const fromS = untilS / 2;
-  const judgedS = judgedMinutesMin * 60;
-  if (untilS - fromS < judgedS) return [];
-  const isJudged = ({ atS }: { readonly atS: number }): boolean => atS >= fromS && atS <= untilS;
-  const nodes = [...new Set(readings.map(({ node }) => node))].sort((a, b) => a - b);
-  const lives = nodes
-    .flatMap((node) => livesOf(readings, node))
-    .filter((life) => life[0]!.atS <= fromS && life.at(-1)!.atS >= untilS - judgedS / 10);
-  const calm = calmLoads(loads, faults).filter(isJudged);
-  const latencies = calm.map(({ atS, puts }) => ({ atH: atS / 3600, value: puts.p99 }));
-  return [
-    ...lives.flatMap((life) =>
-      measureAll(nodeQuantities, `node ${life[0]!.node}`, byRole(life.filter(isJudged))),
-    ),
-    measureShare({ what: "p99 of puts, ms", unit: "%", bound: latencyBound }, latencies),
-    measureShare(
-      { what: "CPU for a call, ms", unit: "%", bound: cpuBound },
-      cpuPerCall(calm, readings),
-    ),
-  ].filter((measured) => measured !== undefined);
+  const calls = callsOf(within(loads, parts[0].from, parts[1].from));
+  const growths = run.spared.flatMap((node) => {
+    // A leader holds more memory and connections, so an election could look like a leak or hide one.
+    const own = [true, false].flatMap((leads) => {
+      const samples = readings.filter((line) => line.node === node && line.leads === leads);
+      return growthsOf(
+        `node ${node} as ${leads ? "leader" : "follower"}`,
+        limits,
+        inParts(samples),
+        calls,
+      );
+    });
+    if (own.length === 0) found.push(`node ${node} has no samples to compare`);
+    return own;
+  });
+  const [early, late] = inParts(readings).map(
+    (part, at) => cpuMsOf(part) / callsOf(inParts(loads)[at]!),
+  );
+  const slowdown = late! / early!;
+  if (!(slowdown <= slowdownMax))
+    found.push(
+      `a call takes ${slowdown.toFixed(1)} times as much CPU time as before; the limit is ${slowdownMax}`,
+    );
+  return { violations: [...found, ...leaksOf(growths)], growths, slowdown };
 }
 
-/** A leader holds more memory and connections, so an election could look like a leak or hide one. */
-function byRole(lines: readonly NodeLine[]): NodeLine[][] {
-  return [lines.filter(({ leads }) => leads), lines.filter(({ leads }) => !leads)];
+function callsOf(loads: readonly LoadLine[]): number {
+  return loads.reduce((sum, { puts, gets }) => sum + puts + gets, 0);
 }
 
-/** Measures relative growth, in percent per hour. */
-function measureShare(about: About, points: readonly Point[]): Measure | undefined {
-  const logarithms = points.map(({ atH, value }) => ({ atH, value: Math.log(value) }));
-  const measured = measure(about, logarithms);
-  if (measured === undefined) return undefined;
-  const percent = (logarithm: number): number => (Math.exp(logarithm) - 1) * 100;
-  const { perHour, least, most } = measured.growth;
-  return {
-    ...measured,
-    level: Math.exp(measured.level),
-    growth: { perHour: percent(perHour), least: percent(least), most: percent(most) },
-  };
+/** Adds up the CPU time between the first and the last sample of each process. */
+function cpuMsOf(readings: readonly NodeLine[]): number {
+  const firstMs = new Map<string, number>();
+  const spentMs = new Map<string, number>();
+  for (const { node, life, cpuMs } of readings) {
+    const process = `${node}.${life}`;
+    if (!firstMs.has(process)) firstMs.set(process, cpuMs);
+    spentMs.set(process, cpuMs - firstMs.get(process)!);
+  }
+  return [...spentMs.values()].reduce((sum, ms) => sum + ms, 0);
 }

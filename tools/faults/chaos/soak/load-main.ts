@@ -31,7 +31,7 @@ const loop = new OpenLoop({
   perSecond: offeredPerSecond,
   inFlightMax,
   lateMsMax,
-  call: (dueMs) => load.call(dueMs),
+  call: () => load.call(),
 });
 let omitted = 0;
 load.take();
@@ -63,7 +63,7 @@ async function calibrate(): Promise<number> {
   let answered = 0;
   const callers = Array.from({ length: calibratingCallers }, async () => {
     while (performance.now() < endMs) {
-      await load.call(performance.now());
+      await load.call();
       if (performance.now() >= warmMs) answered += 1;
     }
   });

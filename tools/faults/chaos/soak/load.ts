@@ -8,7 +8,6 @@ import {
   type EngineClient,
   isEngineError,
 } from "d-engine/client";
-import { LatencyWindow } from "./latency-window.js";
 import { loadPrefix } from "./load-options.js";
 import type { LoadLine } from "./soak-lines.js";
 import { WriteJournal } from "./write-journal.js";
@@ -32,11 +31,11 @@ export class Load implements AsyncDisposable {
   readonly #sessions: (Promise<ClientSession> | undefined)[] = [];
   readonly #random: Prng;
   readonly #journal = new WriteJournal(keys);
-  readonly #puts = new LatencyWindow();
-  readonly #gets = new LatencyWindow();
   readonly #watching = new AbortController();
   #watched: Promise<void> | undefined;
   #failures: Record<string, number> = {};
+  #puts = 0;
+  #gets = 0;
   #events = 0;
   #calls = 0;
 
@@ -60,23 +59,25 @@ export class Load implements AsyncDisposable {
   /** Returns and resets the counts. */
   take(): LoadCounts {
     const taken = {
-      puts: this.#puts.take(),
-      gets: this.#gets.take(),
+      puts: this.#puts,
+      gets: this.#gets,
       failures: this.#failures,
       events: this.#events,
     };
     this.#failures = {};
+    this.#puts = 0;
+    this.#gets = 0;
     this.#events = 0;
     return taken;
   }
 
-  /** Makes one random put or get, which was due at `dueMs`. */
-  async call(dueMs: number): Promise<void> {
+  /** Makes one random put or get. */
+  async call(): Promise<void> {
     this.#calls += 1;
     const at = this.#calls % this.#clients.length;
     try {
-      if (this.#random.chance(getShare)) await this.#get(this.#clients[at]!, dueMs);
-      else await this.#put(await this.#session(at), dueMs);
+      if (this.#random.chance(getShare)) await this.#get(this.#clients[at]!);
+      else await this.#put(await this.#session(at));
     } catch (error) {
       if (!isEngineError(error)) throw error;
       this.#failed(error.code);
@@ -108,13 +109,13 @@ export class Load implements AsyncDisposable {
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 
-  async #put(session: ClientSession, dueMs: number): Promise<void> {
+  async #put(session: ClientSession): Promise<void> {
     const put = this.#journal.call();
     if (put === undefined) return this.#failed("every key has a put in flight");
     const value = `${put.number} `.padEnd(valueBytes, ".");
     try {
       const { revision } = await session.put(`${loadPrefix}${put.key}`, value);
-      this.#puts.add(performance.now() - dueMs);
+      this.#puts += 1;
       this.#journal.acknowledged(put, revision);
     } catch (error) {
       if (isEngineError(error) && error.outcome === "rejected") this.#journal.refused(put);
@@ -136,12 +137,12 @@ export class Load implements AsyncDisposable {
     return await this.#session(at);
   }
 
-  async #get(client: EngineClient, dueMs: number): Promise<void> {
+  async #get(client: EngineClient): Promise<void> {
     const options: CallOptions & { consistency: Consistency } = {
       consistency: this.#random.pick(levels),
     };
     await client.get(`${loadPrefix}${this.#random.between(0, keys - 1)}`, options);
-    this.#gets.add(performance.now() - dueMs);
+    this.#gets += 1;
   }
 
   #failed(code: string): void {

@@ -3,20 +3,20 @@ import { setTimeout as pause } from "node:timers/promises";
 export interface OpenLoopOptions {
   readonly perSecond: number;
   /**
-   * The maximum number of concurrent calls. Further calls queue, and the wait counts as latency.
+   * The maximum number of concurrent calls. Further calls queue.
    */
   readonly inFlightMax: number;
   /** Calls that are overdue by more than this are skipped and counted. */
   readonly lateMsMax: number;
-  /** Makes one call that was due at `dueMs` (`performance.now` time). Must not reject. */
-  readonly call: (dueMs: number) => Promise<void>;
+  /** Makes one call. Must not reject. */
+  readonly call: () => Promise<void>;
 }
 
 const turnMs = 5;
 
 /**
- * Issues calls at a fixed rate without waiting for responses, so that a stalled server's latency
- * counts for every call that was due (no coordinated omission).
+ * Issues calls at a fixed rate without waiting for responses, so that calls pile up during a
+ * fault, as they do in production.
  */
 export class OpenLoop {
   readonly #options: OpenLoopOptions;
@@ -46,15 +46,15 @@ export class OpenLoop {
         dueMs += everyMs;
       }
       while (dueMs <= nowMs && this.#running.size < inFlightMax) {
-        this.#begin(dueMs);
+        this.#begin();
         dueMs += everyMs;
       }
     }
     await Promise.all(this.#running);
   }
 
-  #begin(dueMs: number): void {
-    const call = this.#options.call(dueMs).finally(() => this.#running.delete(call));
+  #begin(): void {
+    const call = this.#options.call().finally(() => this.#running.delete(call));
     this.#running.add(call);
   }
 }

@@ -4,11 +4,12 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { Prng } from "@d-engine/harness";
+import { Prng, until } from "@d-engine/harness";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
 import { Site } from "../clients/site.js";
 import { CoordinationRun } from "../coordination/coordination-run.js";
+import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.js";
 import { type Host, OUTSIDE } from "../network/host.js";
 import type { Network } from "../network/network.js";
 import { ProxyNetwork } from "../network/proxy-network.js";
@@ -17,8 +18,7 @@ import { diskBytes } from "./disk-bytes.js";
 import { injectFaults } from "./fault-plan.js";
 import { type LoadOptions, loadPrefix } from "./load-options.js";
 import { soakNodeArgs } from "./node-settings.js";
-import type { ReferenceOptions } from "./reference-options.js";
-import type { FoundLine, LoadLine, NodeReading, ReferenceLine, SoakLine } from "./soak-lines.js";
+import type { FoundLine, LoadLine, NodeReading, SoakLine } from "./soak-lines.js";
 
 export interface SoakOptions {
   /** The root of a checkout in which the packages and this tool are built. */
@@ -36,8 +36,6 @@ export interface SoakOptions {
   readonly perSecondMax: number | undefined;
   readonly calibrateMs: number;
   readonly everyMs: number;
-  /** Runs a full GC on every nth sample of a node. */
-  readonly collectEvery: number;
   readonly calmMs: number;
   /** Also runs locks, leases and watches. */
   readonly coordination: boolean;
@@ -52,9 +50,6 @@ const thinkMsMax = 600;
 const keyEpochsMax = 30;
 const siteStopTimeoutMs = 120_000;
 const settledMs = 3_000;
-/** Time for the load generator to start and calibrate. */
-const loadTimeoutMs = 120_000;
-const pollMs = 100;
 const probe = new URL("./node-probe.js", import.meta.url);
 
 /** Runs a cluster under load for the requested time, and returns the record. */
@@ -81,7 +76,7 @@ class SoakRun {
   }
 
   async run(): Promise<readonly SoakLine[]> {
-    const { root, folder, electionTimeoutMs, everyMs, collectEvery } = this.#options;
+    const { root, folder, electionTimeoutMs, everyMs } = this.#options;
     const network = await ProxyNetwork.open(nodeCount);
     const cluster: ChaosCluster = new ChaosCluster({
       root,
@@ -90,7 +85,8 @@ class SoakRun {
       network,
       electionTimeoutMs,
       nodeArgs: soakNodeArgs,
-      execArgs: ["--expose-gc", ...preload(probe, { everyMs, collectEvery })],
+      env: { ...process.env, ...MEASURED_ENVIRONMENT },
+      execArgs: ["--expose-gc", ...preload(probe, { everyMs })],
       onEvent: (node, { event, ...reading }) => {
         if (event === "probe") void this.#read(cluster, node, reading as unknown as NodeReading);
       },
@@ -133,14 +129,13 @@ class SoakRun {
       sabotage: false,
     });
     judged.start();
-    const sites = [this.#startLoad(cluster, network), this.#startReference(network)];
+    const load = this.#startLoad(cluster, network);
     try {
-      await this.#loaded(loadTimeoutMs);
+      await until("the load to start", () => this.#lines.some(({ kind }) => kind === "load"));
       await this.#faults(cluster, network);
       await pause(settledMs);
     } finally {
-      const ends = await Promise.all(sites.map((site) => site.stop(siteStopTimeoutMs)));
-      for (const problem of ends) this.#found(problem);
+      this.#found(await load.stop(siteStopTimeoutMs));
       for (const problem of await judged.stop()) this.#found(problem);
       for (const problem of (await coordination?.stop()) ?? []) this.#found(problem);
     }
@@ -153,16 +148,6 @@ class SoakRun {
       judged: judged.history.operations.length,
       coordination: coordination?.counts,
     });
-  }
-
-  /** Waits for the first load sample, after which timing and faults begin. */
-  async #loaded(timeoutMs: number): Promise<void> {
-    const deadlineMs = performance.now() + timeoutMs;
-    while (!this.#lines.some(({ kind }) => kind === "load")) {
-      if (performance.now() > deadlineMs)
-        throw new Error(`the load did not start within ${timeoutMs} ms`);
-      await pause(pollMs);
-    }
   }
 
   async #faults(cluster: ChaosCluster, network: Network): Promise<void> {
@@ -196,18 +181,6 @@ class SoakRun {
       everyMs,
     };
     const script = fileURLToPath(new URL("./load-main.js", import.meta.url));
-    return new Site({ network, host: 0, script, options, onLine: (line) => this.#add(line) });
-  }
-
-  #startReference(network: Network): Site<ReferenceLine> {
-    const { folder, everyMs } = this.#options;
-    const options: ReferenceOptions = {
-      name: "reference",
-      file: join(folder, "reference"),
-      everyMs,
-      startNs: String(this.#startNs),
-    };
-    const script = fileURLToPath(new URL("./reference-main.js", import.meta.url));
     return new Site({ network, host: 0, script, options, onLine: (line) => this.#add(line) });
   }
 

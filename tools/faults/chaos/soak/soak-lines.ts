@@ -1,19 +1,13 @@
 import type { CoordinationCounts } from "../coordination/coordination-run.js";
 import type { FaultName } from "../faults/fault-deck.js";
+import type { Usage } from "../leaks/read-usage.js";
 import type { Host } from "../network/host.js";
 
 /**
  * One JSON line of a soak record, which is in chronological order. Times are seconds since the run
  * began.
  */
-export type SoakLine =
-  | RunLine
-  | NodeLine
-  | LoadLine
-  | ReferenceLine
-  | FaultLine
-  | FoundLine
-  | EndLine;
+export type SoakLine = RunLine | NodeLine | LoadLine | FaultLine | FoundLine | EndLine;
 
 /** The first line: the run's parameters and machine. */
 export interface RunLine {
@@ -28,24 +22,9 @@ export interface RunLine {
 }
 
 /** A sample of one node process's resource usage. */
-export interface NodeReading {
-  readonly rssBytes: number;
-  /** Resident memory that is not backed by a file. */
-  readonly anonymousBytes: number | undefined;
-  readonly heapUsedBytes: number;
-  readonly heapTotalBytes: number;
-  /** Memory outside the V8 heap that is owned by JavaScript objects. */
-  readonly externalBytes: number;
-  readonly arrayBufferBytes: number;
-  readonly descriptors: number | undefined;
+export interface NodeReading extends Usage {
   /** CPU time since the process started. */
   readonly cpuMs: number;
-  readonly loopDelayP99Ms: number;
-  readonly loopDelayMaxMs: number;
-  /** Heap plus external memory after a full GC, without `codeBytes`. Only some samples have it. */
-  readonly liveBytes?: number;
-  /** V8's machine code and bytecode, with their metadata. Sampled together with `liveBytes`. */
-  readonly codeBytes?: number;
 }
 
 export interface NodeLine extends NodeReading {
@@ -59,14 +38,6 @@ export interface NodeLine extends NodeReading {
   readonly diskBytes: number;
 }
 
-/** Latency in milliseconds, measured from when a call was due, not when it was sent. */
-export interface Percentiles {
-  readonly count: number;
-  readonly p50: number;
-  readonly p99: number;
-  readonly max: number;
-}
-
 /** The load generator's statistics since its previous line. */
 export interface LoadLine {
   readonly kind: "load";
@@ -74,8 +45,9 @@ export interface LoadLine {
   /** The capacity measured at the start. `offeredPerSecond` is the rate offered since. */
   readonly sustainedPerSecond: number;
   readonly offeredPerSecond: number;
-  readonly puts: Percentiles;
-  readonly gets: Percentiles;
+  /** The calls that have succeeded. */
+  readonly puts: number;
+  readonly gets: number;
   /** Counts by error code. */
   readonly failures: Readonly<Record<string, number>>;
   /** Calls skipped because they were overdue. */
@@ -83,13 +55,6 @@ export interface LoadLine {
   readonly inFlight: number;
   /** Events delivered by the watch on the load's keys. */
   readonly events: number;
-}
-
-/** Latency of the same writes to the same disk without a node, as a baseline. */
-export interface ReferenceLine {
-  readonly kind: "reference";
-  readonly atS: number;
-  readonly writes: Percentiles;
 }
 
 export interface FaultLine {

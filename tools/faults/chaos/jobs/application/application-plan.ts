@@ -10,7 +10,7 @@ export interface ApplicationOptions {
 }
 
 /** In a shorter run, the history and the backups still grow to their limits in the second half. */
-export const TREND_MINUTES_MIN = 40;
+export const JUDGED_MINUTES_MIN = 40;
 export const ACCOUNTS = 200;
 /** A product has about 1 KB, so the catalog is six times as large as the cache. */
 export const PRODUCTS = 6_000;

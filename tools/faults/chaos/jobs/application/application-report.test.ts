@@ -68,14 +68,14 @@ describe("the usage of an hour", () => {
     }));
   const guest = life(() => ({}));
   const found = (...lives: Sample[][]) => {
-    const { violations, missed } = judgeUsage(lives, 60);
+    const { violations, missed } = judgeUsage(lives, 60, 7_200);
     return [...violations.map(({ message }) => message), ...missed].join();
   };
 
   it("may grow in the first half", () => {
     expect(
       found(
-        host((hours) => ({ liveBytes: Math.min(hours, 0.5) * 1e9 })),
+        host((hours) => ({ heapBytes: Math.min(hours, 0.45) * 1e9 })),
         guest,
       ),
     ).toBe("");
@@ -86,21 +86,15 @@ describe("the usage of an hour", () => {
     expect(found(host(peaks), guest)).toBe("");
   });
 
-  const outsideHeap = (bytes: number) => ({ anonymousBytes: 65e6 + bytes, heapTotalBytes: 0 });
-
-  it("may have one step in the host's memory outside the heap", () => {
-    const step: Change = (hours) => outsideHeap(hours * 1e6 + (hours < 0.72 ? 0 : 12e6));
-    expect(found(host(step), guest)).toBe("");
-  });
-
   it.each<[string, Change]>([
-    ["memory outside the heap of the host grows", (hours) => outsideHeap(hours * 10e6)],
-    ["live memory of the host grows", (hours) => ({ liveBytes: hours * 7e6 })],
-    ["keys of the store grows", (hours) => ({ keys: hours * 3_600 })],
-    ["data directory of the store grows", (hours) => ({ dataBytes: hours * 30e6 })],
-    ["backups of the store grows", (hours) => ({ backupBytes: hours * 120e6 })],
+    ["nativeBytes of the host", (hours) => ({ nativeBytes: Math.max(0, hours - 0.75) * 200e6 })],
+    ["heapBytes of the host", (hours) => ({ heapBytes: hours * 4e6 })],
+    ["heapBytes of the host", (hours) => ({ heapBytes: hours < 0.9 ? 1e7 : 3e7 })],
+    ["bufferBytes of the host", (hours) => ({ bufferBytes: hours * 7e6 })],
+    ["keys of the host", (hours) => ({ keys: hours * 1_800 })],
+    ["dataBytes of the host", (hours) => ({ dataBytes: hours * 30e6 })],
+    ["backupBytes of the host", (hours) => ({ backupBytes: hours * 30e6 })],
     ["4.0 times the size", () => ({ pageFileBytes: 4 })],
-    ["over twice its usual level", (hours) => ({ liveBytes: hours < 0.9 ? 1e7 : 3e7 })],
     ["no cleaning", () => ({ cleanings: 1 })],
   ])("fails with: %s", (message, change) => {
     expect(found(host(change), guest)).toContain(message);
@@ -122,5 +116,5 @@ it("fails a run that has done nothing, and says what it has left out", () => {
     stamped([{ kind: "began", minutes: 1, upgrades: false }]),
   );
   expect(failures[0]).toContain("proves too little: 0 orders");
-  expect(summary).toMatch(/trends are not judged.*\nSKIPPED the upgrade/);
+  expect(summary).toMatch(/growth is not judged.*\nSKIPPED the upgrade/);
 });

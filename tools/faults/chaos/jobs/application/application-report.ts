@@ -1,9 +1,9 @@
-import { rowOf } from "../../soak/measures.js";
+import { describeGrowth } from "../../leaks/growth.js";
 import { failuresOf, type RoundReport } from "../round-report.js";
 import {
+  JUDGED_MINUTES_MIN,
   ORDERS_PER_SECOND,
   TICK_SECONDS,
-  TREND_MINUTES_MIN,
   VISITS_PER_SECOND,
 } from "./application-plan.js";
 import { judgeBooks } from "./judge-books.js";
@@ -23,8 +23,9 @@ export function applicationReport(entries: readonly ShopEntry[]): RoundReport {
   const { minutes, upgrades } = began;
   const [ended] = all("ended");
   const lives = samplesOf(entries, began.atMs);
-  const usage = judgeUsage(lives, minutes);
-  const total = (counter: "pageReads" | "cleanings" | "cpuMs") =>
+  const lateOrders = all("ordered").filter(({ atMs }) => atMs > began.atMs + minutes * 30_000);
+  const usage = judgeUsage(lives, minutes, lateOrders.length);
+  const total = (counter: "pageReads" | "cleanings") =>
     lives.reduce((sum, life) => sum + (life.at(-1)![counter] ?? 0), 0);
   const [runs, incidents] = [all("ran"), all("incident")];
   const count = (name: string) => incidents.filter((one) => one.name === name).length;
@@ -66,10 +67,10 @@ export function applicationReport(entries: readonly ShopEntry[]): RoundReport {
       ({ atMs, savedBeforeMs }) =>
         `the restore was allowed to lose ${Math.round(atMs - savedBeforeMs)} ms`,
     ),
-    `the shop took ${Math.round(total("cpuMs") / 1_000)} s of CPU time, and logged ${all("reported").length} warnings and errors`,
-    ...usage.measures.map(rowOf),
-    ...(minutes < TREND_MINUTES_MIN
-      ? [`trends are not judged in a run of under ${TREND_MINUTES_MIN} minutes`]
+    `the shop logged ${all("reported").length} warnings and errors`,
+    ...usage.growths.map(describeGrowth),
+    ...(minutes < JUDGED_MINUTES_MIN
+      ? [`growth is not judged in a run of under ${JUDGED_MINUTES_MIN} minutes`]
       : []),
     ...(upgrades
       ? []

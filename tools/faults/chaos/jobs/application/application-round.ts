@@ -81,7 +81,7 @@ export class ApplicationRound {
 
   async #keepSampling(signal: AbortSignal): Promise<void> {
     for (let count = 1; !signal.aborted; count++) {
-      for (const instance of this.#machine.serving) await this.#sample(instance, count % 6 === 0);
+      for (const instance of this.#machine.serving) await this.#sample(instance, count % 3 === 0);
       await sleep(Math.min(5_000, this.#waitMs));
     }
   }

@@ -1,10 +1,9 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "@d-engine/harness";
 import { buildOf, commitOf } from "../../versions/old-build.js";
 import { Journal } from "../journal.js";
-import { applicationGraph } from "./application-graph.js";
-import { type ApplicationOptions, TREND_MINUTES_MIN } from "./application-plan.js";
+import { type ApplicationOptions, JUDGED_MINUTES_MIN } from "./application-plan.js";
 import { applicationReport } from "./application-report.js";
 import { ApplicationRound } from "./application-round.js";
 import type { ShopEvent } from "./shop-events.js";
@@ -28,24 +27,23 @@ export async function playApplication(
     commit && (await buildOf(commit, { root: ROOT, folder: join(dir, "versions") })).root;
   const folder = join(dir, `jobs-${seed}-application-pid-${process.pid}`);
   mkdirSync(folder, { recursive: true });
-  console.error(`seed ${seed}`);
   await new ApplicationRound({ planOptions, build, folder }).run(oldBuild);
   if (!reportApplication(folder)) {
     const target = build === ROOT ? "" : ` --build ${build}`;
-    console.log(`data, journal and chart: ${folder}`);
+    console.log(`data and journal: ${folder}`);
     console.log(
       `replay: npm run job-faults -- --round application --minutes ${minutes} --seed ${seed}${target}`,
     );
     return false;
   }
-  const keepsJournal = minutes >= TREND_MINUTES_MIN;
+  const keepsJournal = minutes >= JUDGED_MINUTES_MIN;
   for (const part of keepsJournal ? ["data", "backups"] : ["."])
     rmSync(join(folder, part), { recursive: true });
-  if (keepsJournal) console.log(`journal and chart: ${folder}`);
+  if (keepsJournal) console.log(`journal: ${folder}`);
   return true;
 }
 
-/** Judges and draws the journal in `folder`, and returns whether its run has passed. */
+/** Judges the journal in `folder`, and returns whether its run has passed. */
 export function reportApplication(folder: string): boolean {
   using journal = new Journal<ShopEvent>(folder);
   const entries = journal.read();
@@ -55,6 +53,5 @@ export function reportApplication(folder: string): boolean {
       "\n",
     ),
   );
-  writeFileSync(join(folder, "application.svg"), applicationGraph(entries));
   return failures.length === 0;
 }

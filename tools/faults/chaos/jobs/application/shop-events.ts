@@ -1,4 +1,4 @@
-import type { Usage } from "../../soak/read-usage.js";
+import type { Usage } from "../../leaks/read-usage.js";
 import type { Event, Stamped } from "../journal.js";
 import type { Incident, Order } from "./application-plan.js";
 
@@ -35,7 +35,7 @@ export type ShopEvent =
   | { readonly kind: "incident"; readonly name: Incident; readonly fromMs: number }
   /** The machine is gone. The backup was said to have all writes from before `savedBeforeMs`. */
   | { readonly kind: "lost"; readonly savedBeforeMs: number }
-  | { readonly kind: "sample"; readonly usage: Usage; readonly store?: StoreSample }
+  | { readonly kind: "sample"; readonly usage?: Usage; readonly store?: StoreSample }
   /** The load has stopped. */
   | { readonly kind: "ended"; readonly visits: number; readonly expiredLogins: number }
   | {

@@ -3,9 +3,8 @@ import { machineMs } from "@d-engine/harness";
 import type { SharedEngine } from "d-engine";
 import type * as Console from "d-engine/console";
 import type { Schedule } from "d-engine/coordination";
-import { descriptorsBesidePageFiles } from "../../page-files.js";
+import { readUsage } from "../../leaks/read-usage.js";
 import { diskBytes } from "../../soak/disk-bytes.js";
-import { readUsage } from "../../soak/read-usage.js";
 import { times } from "../draws.js";
 import { permanentKey } from "../features/actor.js";
 import { Journal } from "../journal.js";
@@ -75,9 +74,9 @@ export class ShopProcess {
 
   /** Only the host returns a sample of the store. */
   async sample(isThorough: boolean): Promise<StoreSample | undefined> {
-    const usage = { ...readUsage(isThorough), descriptors: descriptorsBesidePageFiles() };
+    const usage = isThorough ? await readUsage() : undefined;
     const store = this.#engine.host?.isSelf ? await this.#sampleStore() : undefined;
-    this.#journal.write({ kind: "sample", usage, ...(store && { store }) });
+    this.#journal.write({ kind: "sample", ...(usage && { usage }), ...(store && { store }) });
     // An application calls this all its life, so it must not leak either.
     if (isThorough)
       await (this.#load("d-engine/console") as typeof Console).checkHealth(this.#engine);

@@ -1,0 +1,48 @@
+import { readFileSync } from "node:fs";
+import { setImmediate as nextIteration } from "node:timers/promises";
+import { getHeapCodeStatistics, getHeapStatistics } from "node:v8";
+import { descriptorsBesidePageFiles } from "../page-files.js";
+
+/** What a process holds after a full garbage collection. Only Linux reports the optional fields. */
+export interface Usage {
+  /** The heap without V8's machine code and bytecode, which come and go by the megabyte. */
+  readonly heapBytes: number;
+  /** Buffers and other memory that JavaScript objects own outside the heap. */
+  readonly bufferBytes: number;
+  /** All other anonymous memory: native allocations, and the heaps of other threads. */
+  readonly nativeBytes: number | undefined;
+  readonly descriptors: number | undefined;
+}
+
+/**
+ * Makes glibc return freed memory at once. Otherwise it keeps the highest peak of each thread, which
+ * looks like a leak while it rises, and then hides one.
+ */
+export const MEASURED_ENVIRONMENT = {
+  MALLOC_ARENA_MAX: "1",
+  MALLOC_MMAP_THRESHOLD_: "8192",
+  MALLOC_TRIM_THRESHOLD_: "65536",
+};
+
+/** Measures this process, which needs `--expose-gc`. */
+export async function readUsage(): Promise<Usage> {
+  // Buffers and weakly held objects are freed only after the collection that finds them.
+  globalThis.gc!();
+  await nextIteration();
+  globalThis.gc!();
+  const { heapUsed, external } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
+  const anonymous = anonymousBytes();
+  return {
+    heapBytes: heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
+    bufferBytes: external,
+    nativeBytes: anonymous && anonymous - getHeapStatistics().total_physical_size - external,
+    descriptors: descriptorsBesidePageFiles(),
+  };
+}
+
+function anonymousBytes(): number | undefined {
+  if (process.platform !== "linux") return undefined;
+  const kibibytes = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
+  return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
+}
