@@ -47,20 +47,17 @@ const embedded: readonly ScaleRow[] = [
     },
   },
   {
+    name: "read ten of 100 deleted keys at a past revision",
+    grows: "not",
+    calls: 3_000,
+    prepare: (store) => readDeleted(store, 100),
+  },
+  {
     name: "read ten deleted keys at a past revision",
     // The read searches once for every 1,024 later events, and the delete has one for each key.
     grows: "slowly",
     calls: 3_000,
-    prepare: async (store) => {
-      const { client } = store;
-      await store.fill("past", partOf(store));
-      const { revision } = await client.put("other", "2");
-      await client.deleteRange({ prefix: "past/" });
-      const read = () => client.range({ prefix: "past/" }, { limit: 10, revision });
-      // The first read of a past revision indexes the later changes, so do not measure it.
-      await read();
-      return read;
-    },
+    prepare: (store) => readDeleted(store, partOf(store)),
   },
   {
     name: "read all keys in pages of 1,000",
@@ -171,3 +168,15 @@ const largeValueRows: readonly ScaleRow[] = [
 ];
 
 export const SCALE_ROWS: readonly ScaleRow[] = [...embedded, ...remote, ...largeValueRows];
+
+/** Deletes `count` keys, and returns a read of the first ten as they were before. */
+async function readDeleted(store: ScaleStore, count: number): Promise<() => Promise<unknown>> {
+  const { client } = store;
+  await store.fill("past", count);
+  const { revision } = await client.put("other", "2");
+  await client.deleteRange({ prefix: "past/" });
+  const read = () => client.range({ prefix: "past/" }, { limit: 10, revision });
+  // The first read of a past revision indexes the later changes, so do not measure it.
+  await read();
+  return read;
+}

@@ -15,7 +15,7 @@ const budgets = [
   { operation: "get", guest: 100, host: 130 },
   { operation: "put", guest: 135, host: 875 },
   { operation: "lock", guest: 385, host: 1_410 },
-  { operation: "job", guest: 525, host: 2_200 },
+  { operation: "job", guest: 520, host: 2_200 },
 ] as const;
 
 /** About one round of jobs in four makes 20 calls more per job. */

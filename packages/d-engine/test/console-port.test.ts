@@ -3,6 +3,7 @@ import { type AddressInfo, connect } from "node:net";
 import { Console, type ConsoleLevel } from "@d-engine/console";
 import { resolveSettings, silentLogger, startKvNode } from "@d-engine/server";
 import { describe, expect, it } from "vitest";
+import { reportsSlowLoop } from "./busy-machine.js";
 import { base64, consoleCall } from "./console-call.js";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
@@ -43,7 +44,7 @@ describe("the console access level", () => {
     const lines: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
     await engineIn(temporaryDirectory(), { adminListen: "0.0.0.0:0", console: "readOnly", logger });
-    expect(lines.filter((line) => line.includes("console"))).toEqual([
+    expect(lines.filter((line) => !reportsSlowLoop(line))).toEqual([
       expect.stringContaining("anyone who can reach 0.0.0.0:0 can read keys"),
     ]);
   });

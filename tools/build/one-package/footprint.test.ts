@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { isWine } from "../../checks/platforms/skips.js";
-import { skipUnlessHalf } from "../../checks/sample.js";
 
 const lib = join(import.meta.dirname, "..", "..", "..", "lib");
 
@@ -85,30 +84,34 @@ describe("the all-in-one package", () => {
     expect(await guest.next()).toBe(3);
   });
 
-  // An import keeps these bytes in memory, outside the heap, until their modules are needed.
+  // An import keeps in memory all code that it may ever need. A limit in bytes would only follow the
+  // product's size, so this lists the packages instead.
+  const client = "client codec core platform proto rpc @bufbuild/protobuf";
+  const recipes = "client codec coordination core croner";
+  const engine = `adapters backup console d-engine etcd jobs kv node server storage @opentelemetry/api
+    aws4 bcryptjs bintrees prom-client smol-toml sorted-btree tdigest`;
   it.each([
-    { entry: "index", megabytesMax: 4.4 },
-    { entry: "client", megabytesMax: 0.75 },
-    { entry: "coordination", megabytesMax: 0.41 },
-  ])("reads at most $megabytesMax MB when $entry is imported", ({ entry, megabytesMax }) => {
+    { entry: "client", packages: client },
+    { entry: "coordination", packages: recipes },
+    { entry: "jobs", packages: "client codec coordination core jobs" },
+    { entry: "index", packages: `${client} ${recipes} ${engine}` },
+  ])("reads only the code that $entry needs, and each file once", ({ entry, packages }) => {
     const code = `
       const { readFileSync } = fs;
-      let bytes = 0;
-      fs.readFileSync = (...args) => {
-        const content = readFileSync(...args);
-        bytes += content.length;
-        return content;
-      };
-      require(process.argv[1]);
-      process.stdout.write(String(bytes));`;
+      fs.readFileSync = (path, ...rest) => (console.log(path), readFileSync(path, ...rest));
+      require(process.argv[1]);`;
     const args = ["--eval", code, join(lib, `${entry}.cjs`)];
-    const bytes = Number(execFileSync(process.execPath, args, { encoding: "utf8" }));
-    expect(bytes).toBeGreaterThan(0.1 * megabyte);
-    expect(bytes).toBeLessThan(megabytesMax * megabyte);
+    const files = execFileSync(process.execPath, args, { encoding: "utf8" }).trim().split("\n");
+    // The console's page, grpc-js and the other entries have files beside this entry's.
+    const others = files.filter((file) => !file.includes(join(lib, "shared")));
+    expect(others).toEqual([join(lib, `${entry}.cjs`)]);
+    expect(files).toEqual([...new Set(files)]);
+    const text = files.map((file) => readFileSync(file, "utf8")).join("");
+    const origins = text.matchAll(/\/\/ (?:packages|node_modules)\/((?:@[\w-]+\/)?[\w.-]+)\//g);
+    expect(new Set([...origins].map(([, name]) => name))).toEqual(new Set(packages.split(/\s+/)));
   });
 
-  it("keeps an idle schedule and its record in less than 5 KB", async ({ skip }) => {
-    skipUnlessHalf(1, skip);
+  it("keeps an idle schedule and its record in less than 5 KB", async () => {
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();
       const farMonth = ((new Date().getMonth() + 6) % 12) + 1;
