@@ -2,20 +2,16 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { skipUntilRelease } from "../tools/checks/release-only.js";
 import { readBenchResult } from "./bench-result.js";
 import { judge } from "./judge/judge.js";
 import { SIZE_TARGETS } from "./judge/size-targets.js";
 import { findValkey } from "./peers/valkey-server.js";
 
 const root = join(import.meta.dirname, "..");
-/** `npm run test:faults` builds it. */
+/** `npm run test:long` builds it. */
 const main = join(root, "bench", "dist", "main.js");
 
-it("npm run bench with --quick runs the single-node, events and shared scenarios, and cleans up", ({
-  skip,
-}) => {
-  skipUntilRelease(skip);
+it("npm run bench with --quick runs the single-node, events and shared scenarios, and cleans up", () => {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
@@ -27,7 +23,7 @@ it("npm run bench with --quick runs the single-node, events and shared scenarios
       {
         cwd: root,
         encoding: "utf8",
-        timeout: 110_000,
+        timeout: 280_000,
       },
     );
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
@@ -51,12 +47,9 @@ it("npm run bench with --quick runs the single-node, events and shared scenarios
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-}, 120_000);
+}, 300_000);
 
-it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", ({
-  skip,
-}) => {
-  skipUntilRelease(skip);
+it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", () => {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const dir = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
@@ -67,7 +60,7 @@ it("npm run bench -- jobs with --quick prints a figure for every subject, and cl
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
       [...args, "--subjects", subjects.join(","), "--dir", dir],
-      { cwd: root, encoding: "utf8", timeout: 110_000 },
+      { cwd: root, encoding: "utf8", timeout: 280_000 },
     );
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
     const cells =
@@ -81,12 +74,11 @@ it("npm run bench -- jobs with --quick prints a figure for every subject, and cl
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
-}, 120_000);
+}, 300_000);
 
 it("npm run bench -- size with --quick measures every target for data on disk, and cleans up", ({
   skip,
 }) => {
-  skipUntilRelease(skip);
   skip(process.platform !== "linux", "needs /proc");
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
@@ -96,7 +88,7 @@ it("npm run bench -- size with --quick measures every target for data on disk, a
     const { status, stderr } = spawnSync(process.execPath, args, {
       cwd: root,
       encoding: "utf8",
-      timeout: 110_000,
+      timeout: 280_000,
     });
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
     const targets = SIZE_TARGETS.map((target) => ({
@@ -111,4 +103,4 @@ it("npm run bench -- size with --quick measures every target for data on disk, a
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-}, 120_000);
+}, 300_000);

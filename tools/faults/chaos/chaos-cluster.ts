@@ -9,8 +9,6 @@ import type { NodeLocations } from "./network/network.js";
 export interface NodeBuild {
   /** The root of a built checkout. */
   readonly root: string;
-  /** Runs the workspace build instead of `lib/`. */
-  readonly isWorkspace?: boolean;
   /** Options for the Node.js runtime. */
   readonly execArgs?: readonly string[];
 }
@@ -224,11 +222,11 @@ export class ChaosCluster {
 
   #launch(node: Host, moreArgs: readonly string[]): NodeProcess {
     const { folder, network } = this.#options;
-    const { root, isWorkspace, execArgs = [] } = this.#builds.get(node) ?? this.#options;
+    const { root, execArgs = [] } = this.#builds.get(node) ?? this.#options;
     mkdirSync(folder, { recursive: true });
     this.lives.push({ node, startedNs: process.hrtime.bigint() });
     const started = NodeProcess.start([...this.#args(node), ...moreArgs], {
-      cli: cliOf(root, isWorkspace),
+      cli: cliOf(root),
       prefix: network.commandPrefix(node),
       execArgs,
       env: this.#options.env ?? process.env,

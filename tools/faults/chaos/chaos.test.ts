@@ -3,8 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { skipUntilRelease } from "../../checks/release-only.js";
-import { sample } from "../../checks/sample.js";
 import { seed } from "../../checks/seed.js";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
@@ -42,18 +40,14 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
 // A short version of `npm run chaos`.
 describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
   it("lose no acknowledged write and stay linearizable", async () => {
-    const faults = sample(FAULT_NAMES);
-    const report = await run("chaos", { faults, membership: true, coordination: true, etcd: true });
+    const report = await run("chaos", { membership: true, coordination: true, etcd: true });
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
-    for (const name of faults) expect(report.faults[name], name).toBeGreaterThan(0);
+    for (const name of FAULT_NAMES) expect(report.faults[name], name).toBeGreaterThan(0);
     const written = parseHistory(readFileSync(join(folder, "chaos.jsonl"), "utf8"));
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
   }, 300_000);
 
-  it("fail the linearizability check when one read in ten is deliberately falsified", async ({
-    skip,
-  }) => {
-    skipUntilRelease(skip);
+  it("fail the linearizability check when one read in ten is deliberately falsified", async () => {
     const report = await run("sabotage", {
       // Allow time for dozens of reads even on a slow machine, as not every falsified read is
       // detectable.

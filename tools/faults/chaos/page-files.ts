@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readlinkSync, watch } from "node:fs";
+import { existsSync, readdirSync, watch } from "node:fs";
 import { join } from "node:path";
 
 /** The smallest cache, with which even a small store reads its pages from the disk. */
@@ -26,21 +26,4 @@ export function pageFilesOf(dataDir: string): string[] {
   const directory = join(dataDir, "pages");
   const names = existsSync(directory) ? readdirSync(directory).sort() : [];
   return names.filter((name) => name.endsWith(".pages")).map((name) => join(directory, name));
-}
-
-/**
- * Counts this process's descriptors on Linux, but for one of each page file, because their number
- * swings with each cleaning. A page file that is open twice, or deleted, does count.
- */
-export function descriptorsBesidePageFiles(): number | undefined {
-  if (process.platform !== "linux") return undefined;
-  const paths = readdirSync("/proc/self/fd").flatMap((descriptor) => {
-    try {
-      return readlinkSync(`/proc/self/fd/${descriptor}`);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      throw error;
-    }
-  });
-  return paths.length - new Set(paths.filter((path) => path.endsWith(".pages"))).size;
 }

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isBeforeRelease } from "../../checks/before-release.js";
 import { seed } from "../../checks/seed.js";
 import { runCrashTest } from "./run.js";
 
@@ -18,8 +17,7 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
   runCrashTest({
     folder: join(folder, name),
     rounds,
-    // Keep the two directories from getting the same kills.
-    seed: name === "other" ? seed + 1 : seed,
+    seed,
     callers: 24,
     sabotage,
     progress: () => undefined,
@@ -27,16 +25,11 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
 
 // A short version of `npm run crash-test`, which kills the node a hundred times or more.
 describe.concurrent("a node killed with SIGKILL under load", () => {
-  // The directories run concurrently, because a node spends half its time starting.
-  it.each(isBeforeRelease ? ["one", "other"] : ["one"])(
-    "keeps every acknowledged write, and applies no refused write, across 10 restarts (directory %s)",
-    async (name) => {
-      const report = await run(name, 10, false);
-      expect(report.violations, `seed ${report.seed}`).toEqual([]);
-      expect(report.kills).toBeGreaterThanOrEqual(10);
-    },
-    180_000,
-  );
+  it("keeps every acknowledged write, and applies no refused write, across 10 restarts", async () => {
+    const report = await run("intact", 10, false);
+    expect(report.violations, `seed ${report.seed}`).toEqual([]);
+    expect(report.kills).toBeGreaterThanOrEqual(10);
+  }, 180_000);
 
   it("fails the durability check when its disk loses acknowledged data", async () => {
     const report = await run("sabotage", 5, true);

@@ -1,26 +1,17 @@
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isBeforeRelease } from "../../checks/before-release.js";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { CHECKS } from "./checks.js";
 import { HAS_SPIN, Verifier } from "./verifier.js";
 
-/**
- * The model depends on neither the product nor the seed, so `test:faults` only shows that it still
- * compiles and finds violations. `npm run model` runs every check.
- */
-const isComplete = isBeforeRelease || process.env.npm_lifecycle_event === "model";
-const checks = CHECKS.filter(({ name }) => isComplete || name === "file copy");
-
-const title = `the model of data directories${HAS_SPIN ? "" : " (skipped: needs spin and gcc)"}`;
-
-describe.skipIf(!HAS_SPIN).concurrent(title, () => {
+describe.concurrent("the model of data directories", { timeout: 300_000 }, () => {
   let verifier: Verifier;
   beforeAll(async () => {
     verifier = new Verifier();
-    await verifier.build(isComplete);
-  });
+    if (HAS_SPIN) await verifier.build();
+  }, 300_000);
+  beforeEach(({ skip }) => skip(!HAS_SPIN, "needs spin and gcc"));
   afterAll(() => verifier.remove());
 
-  for (const { name, settings, properties, variants } of checks) {
+  for (const { name, settings, properties, variants } of CHECKS) {
     it(`${name}: keeps ${properties.join(", ")}`, async ({ annotate }) => {
       const { violated, states, trace } = await verifier.search(settings, properties);
       expect(violated, trace).toBeUndefined();

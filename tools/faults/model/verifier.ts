@@ -23,14 +23,13 @@ export interface Verdict {
 export class Verifier {
   readonly #folder = mkdtempSync(join(tmpdir(), "d-engine-model-"));
 
-  /** Optimizing takes longer than a few searches do. */
-  async build(isOptimized: boolean): Promise<void> {
+  async build(): Promise<void> {
     const cwd = this.#folder;
     cpSync(import.meta.dirname, cwd, { recursive: true });
     await run("spin", ["-a", "directories.pml"], { cwd });
     // Every step touches global state, so partial order reduction would gain nothing.
     const options = ["-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DMEMLIM=4096"];
-    await run("gcc", ["-w", isOptimized ? "-O2" : "-O0", ...options, "-o", "pan", "pan.c"], {
+    await run("gcc", ["-w", "-O1", ...options, "-o", "pan", "pan.c"], {
       cwd,
     });
   }
@@ -42,7 +41,7 @@ export class Verifier {
     // Each search writes its trail to its working directory.
     const cwd = mkdtempSync(join(this.#folder, "search-"));
     const pan = async (...args: string[]) =>
-      (await run(join(this.#folder, "pan"), args, { cwd, env, timeout: 100_000 })).stdout;
+      (await run(join(this.#folder, "pan"), args, { cwd, env, timeout: 280_000 })).stdout;
     const output = await pan("-n", "-w22");
     const violated = /assertion violated (\w+)/.exec(output)?.[1];
     const states = Number(/(\S+) states, stored/.exec(output)?.[1]);

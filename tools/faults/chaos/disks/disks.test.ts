@@ -1,17 +1,13 @@
-import { describe, it } from "vitest";
-import { sample } from "../../../checks/sample.js";
+import { it } from "vitest";
 import { DISK_SCENARIOS } from "./every-scenario.js";
 import { whyNot } from "./machine.js";
 
-describe("a node process on a faulty disk", () => {
-  for (const { group, name, needs, run } of sample(DISK_SCENARIOS, 14)) {
-    it(`${group}: ${name}`, async ({ skip }) => {
-      const reason = whyNot(needs);
-      if (reason !== undefined) {
-        console.log(`disk fault skipped (${name}): ${reason}`);
-        skip(reason);
-      }
-      await run();
-    }, 180_000);
-  }
-});
+it.concurrent.for(DISK_SCENARIOS)(
+  "a node process on a faulty disk: $group, $name",
+  { timeout: 180_000 },
+  async ({ needs, run }, { skip, annotate }) => {
+    const reason = whyNot(needs);
+    skip(reason !== undefined, reason);
+    await annotate(await run());
+  },
+);

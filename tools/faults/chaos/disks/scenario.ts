@@ -3,7 +3,7 @@ import { isEngineError } from "d-engine/client";
 /** A capability that a scenario needs besides Node.js. */
 export type Need = "strace" | "mount";
 
-/** The group names that select scenarios on the command line. */
+/** Each group is part of its tests' titles. */
 export type DiskGroup =
   | "io-errors"
   | "disk-full"

@@ -21,31 +21,29 @@ async function expectCounted(processes: SharedProcesses): Promise<void> {
 }
 
 describe("processes that share a directory", () => {
-  it.skipIf(whyNot(["mount"]) !== undefined)(
-    "resume once the host's disk has free space again",
-    async () => {
-      using disk = new SmallDisk(root, 8);
-      const settings = { segmentBytes: 65_536, valueBytesMax: 16_384 };
-      await using processes = new SharedProcesses(directory, settings);
-      const both = [processes.start("count"), processes.start("count")];
-      await expect.poll(() => processes.added).toBeGreaterThan(20);
+  it("resume once the host's disk has free space again", async ({ skip }) => {
+    skip(whyNot(["mount"]) !== undefined, whyNot(["mount"]));
+    using disk = new SmallDisk(root, 8);
+    const settings = { segmentBytes: 65_536, valueBytesMax: 16_384 };
+    await using processes = new SharedProcesses(directory, settings);
+    const both = [processes.start("count"), processes.start("count")];
+    await expect.poll(() => processes.added).toBeGreaterThan(20);
 
-      disk.fill();
-      const guest = await SharedEngine.start(directory, settings);
-      // The log still has preallocated space, which must be used up first.
-      const fill = async (): Promise<never> => {
-        for (;;) await guest.client().put("large", Buffer.alloc(16_384));
-      };
-      await expect(fill()).rejects.toMatchObject({ code: "DISK_FULL", outcome: "rejected" });
+    disk.fill();
+    const guest = await SharedEngine.start(directory, settings);
+    // The log still has preallocated space, which must be used up first.
+    const fill = async (): Promise<never> => {
+      for (;;) await guest.client().put("large", Buffer.alloc(16_384));
+    };
+    await expect(fill()).rejects.toMatchObject({ code: "DISK_FULL", outcome: "rejected" });
 
-      disk.free();
-      const before = processes.added;
-      await expect.poll(() => processes.added).toBeGreaterThan(before + 20);
-      await guest.close();
-      for (const child of both) expect(await ended(child, "SIGTERM")).toBe(0);
-      await expectCounted(processes);
-    },
-  );
+    disk.free();
+    const before = processes.added;
+    await expect.poll(() => processes.added).toBeGreaterThan(before + 20);
+    await guest.close();
+    for (const child of both) expect(await ended(child, "SIGTERM")).toBe(0);
+    await expectCounted(processes);
+  });
 
   it("start and take over on a store that is larger than their cache", async () => {
     const writer = await EmbeddedEngine.start(directory);

@@ -18,12 +18,6 @@ type Role = (typeof roles)[number];
 
 /** Bounded caches, and the source of a module that is loaded late, account for up to 40 KiB. */
 const objectBytesMax = { host: 128 * KIB, guest: 96 * KIB, visitor: 32 * KIB };
-/** Buffers come from pools, and the allocator keeps some of the memory that it gets back. */
-const outsideLimits: Limits<Usage> = {
-  bufferBytes: 2 * MIB,
-  nativeBytes: 6 * MIB,
-  descriptors: 2,
-};
 /**
  * These kinds ignore the scale. The host keeps a guest's session for a minute, and the names of
  * 4,096 uploads, so more of them would look like a leak.
@@ -59,7 +53,12 @@ export class LeakCheck implements AsyncDisposable {
     const after = await read();
     return roles.flatMap((role, at) =>
       counts[role]
-        ? growthsOf(`the ${role}`, outsideLimits, [[before[at]!], [after[at]!]], counts[role])
+        ? growthsOf(
+            `the ${role}`,
+            outsideLimits(before[at]!, after[at]!),
+            [[before[at]!], [after[at]!]],
+            counts[role],
+          )
         : [],
     );
   }
@@ -151,4 +150,11 @@ export class LeakCheck implements AsyncDisposable {
       args: [name, JSON.stringify(config)],
     });
   }
+}
+
+/** Buffers come from pools, the allocator keeps some memory, and two pools have four threads each. */
+function outsideLimits(before: Usage, after: Usage): Limits<Usage> {
+  const newThreads = Math.max(0, (after.threads ?? 0) - (before.threads ?? 0));
+  const nativeBytes = (6 + 10 * newThreads) * MIB;
+  return { bufferBytes: 2 * MIB, nativeBytes, descriptors: 2, threads: 8 };
 }

@@ -17,7 +17,7 @@ describe("a host and its guests", { timeout: 300_000 }, () => {
   it("leave no buffers, native memory or descriptors behind", async () => {
     const growths = await check.measureOutside();
     expect(leaksOf(growths)).toEqual([]);
-    expect(growths).toHaveLength(process.platform === "linux" ? 9 : 3);
+    expect(growths).toHaveLength(process.platform === "linux" ? 12 : 3);
   });
 
   it("leave no objects behind", async () => {

@@ -1,7 +1,6 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { getHeapCodeStatistics, getHeapStatistics } from "node:v8";
-import { descriptorsBesidePageFiles } from "../page-files.js";
 
 /** What a process holds after a full garbage collection. Only Linux reports the optional fields. */
 export interface Usage {
@@ -11,7 +10,13 @@ export interface Usage {
   readonly bufferBytes: number;
   /** All other anonymous memory: native allocations, and the heaps of other threads. */
   readonly nativeBytes: number | undefined;
+  /**
+   * Open files and sockets, except one for each page file, because their number swings with each
+   * cleaning. A page file that is open twice, or deleted, does count.
+   */
   readonly descriptors: number | undefined;
+  /** Threads with an event loop. File threads start when calls wait, and end when they are idle. */
+  readonly threads: number | undefined;
 }
 
 /**
@@ -33,11 +38,14 @@ export async function readUsage(): Promise<Usage> {
   const { heapUsed, external } = process.memoryUsage();
   const code = getHeapCodeStatistics();
   const anonymous = anonymousBytes();
+  const open = openDescriptors();
+  const pageFiles = new Set(open?.filter((path) => path.endsWith(".pages")));
   return {
     heapBytes: heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
     bufferBytes: external,
     nativeBytes: anonymous && anonymous - getHeapStatistics().total_physical_size - external,
-    descriptors: descriptorsBesidePageFiles(),
+    descriptors: open && open.filter((path) => /^(\/|socket:)/.test(path)).length - pageFiles.size,
+    threads: open?.filter((path) => path === "anon_inode:[eventpoll]").length,
   };
 }
 
@@ -45,4 +53,16 @@ function anonymousBytes(): number | undefined {
   if (process.platform !== "linux") return undefined;
   const kibibytes = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
+}
+
+function openDescriptors(): string[] | undefined {
+  if (process.platform !== "linux") return undefined;
+  return readdirSync("/proc/self/fd").flatMap((descriptor) => {
+    try {
+      return readlinkSync(`/proc/self/fd/${descriptor}`);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
+      throw error;
+    }
+  });
 }

@@ -31,10 +31,7 @@ it.concurrent.for([
   "the deployment files work $name",
   { timeout: 120_000 },
   async ({ version }, context) => {
-    if (why !== undefined) {
-      console.log(`IP version test skipped: ${why}`);
-      context.skip(why);
-    }
+    context.skip(why !== undefined, why);
     const folder = mkdtempSync(join(tmpdir(), "d-engine-ip-"));
     context.onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
     const image = Object.fromEntries(

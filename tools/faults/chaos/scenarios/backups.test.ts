@@ -7,16 +7,13 @@ import { seed } from "../../../checks/seed.js";
 import { LAYOUTS, replayCommand } from "../backups/plan.js";
 import { runRound } from "../backups/run-round.js";
 
-if (!hasMinio()) {
-  process.stderr.write("backups under faults skipped: no minio (conda-forge: minio-server)\n");
-}
-
 // A short version of `npm run backup-faults`.
-describe.skipIf(!hasMinio())("continuous backup under faults", () => {
+describe("continuous backup under faults", () => {
   it.concurrent.for(LAYOUTS)(
     "restores the original at a revision no older than the reported lag (%s)",
     { timeout: 600_000 },
-    async (layout, { expect, onTestFinished }) => {
+    async (layout, { expect, onTestFinished, skip }) => {
+      skip(!hasMinio(), "needs minio (conda-forge: minio-server)");
       const folder = mkdtempSync(join(tmpdir(), "d-engine-backups-"));
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const options = { seed, layout, isQuick: true };

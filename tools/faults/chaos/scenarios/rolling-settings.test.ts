@@ -1,5 +1,4 @@
-import { beforeEach, describe, expect, it } from "vitest";
-import { skipUnlessHalf } from "../../../checks/sample.js";
+import { describe, expect, it } from "vitest";
 import type { JudgedLoad } from "../clients/judged-load.js";
 import type { Host } from "../network/host.js";
 import { TestCluster } from "./test-cluster.js";
@@ -29,8 +28,6 @@ async function cutLeaderOff(test: TestCluster): Promise<void> {
 }
 
 describe("a rolling restart that changes the election settings", () => {
-  beforeEach(({ skip }) => skipUnlessHalf(2, skip));
-
   it("loses no write and stays linearizable, even if the leader is partitioned midway", async () => {
     await using test = await TestCluster.start(3, slowMs);
     await using load = test.judgedLoad();

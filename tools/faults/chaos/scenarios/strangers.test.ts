@@ -1,7 +1,6 @@
 import { rmSync } from "node:fs";
 import { connectLazily } from "d-engine/client";
-import { beforeEach, describe, expect, it } from "vitest";
-import { skipUnlessHalf } from "../../../checks/sample.js";
+import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 
 /** Stops one follower and starts it again with an empty directory. */
@@ -19,8 +18,6 @@ async function replaceFollower(test: TestCluster, args: readonly string[]): Prom
 }
 
 describe.concurrent("an impostor node", () => {
-  beforeEach(({ skip }) => skipUnlessHalf(1, skip));
-
   it.each([
     {
       name: "with a wiped data directory",

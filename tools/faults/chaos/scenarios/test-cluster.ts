@@ -2,14 +2,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/harness";
+import { Prng, until } from "@d-engine/harness";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
 import type { Host } from "../network/host.js";
 import { ProxyNetwork } from "../network/proxy-network.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
-const pollMs = 20;
 
 /** A cluster of node processes with a breakable network, for use in one test. */
 export class TestCluster implements AsyncDisposable {
@@ -114,12 +113,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** Polls until `condition` holds, or rejects on timeout. */
   async until(what: string, condition: () => boolean, timeoutMs = 30_000): Promise<void> {
-    const deadlineMs = performance.now() + timeoutMs;
-    while (!condition()) {
-      if (performance.now() > deadlineMs)
-        throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
-      await pause(pollMs);
-    }
+    await until(what, condition, timeoutMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

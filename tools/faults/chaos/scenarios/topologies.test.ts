@@ -1,13 +1,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "d-engine/client";
 import { describe, expect, it } from "vitest";
-import { skipUnlessHalf } from "../../../checks/sample.js";
 import { TestCluster } from "./test-cluster.js";
 
-// Each half has a test that expects a new leader. The simulator draws such partitions in every run.
+// The simulator draws such partitions too.
 describe.concurrent("a cluster with broken network links", () => {
-  it("keeps the leader when a long-partitioned node rejoins", async ({ skip }) => {
-    skipUnlessHalf(1, skip);
+  it("keeps the leader when a long-partitioned node rejoins", async () => {
     await using test = await TestCluster.start();
     const { leader, followers } = test;
     const { term } = test.cluster;
@@ -26,8 +24,7 @@ describe.concurrent("a cluster with broken network links", () => {
     expect(await local.getString("k", { consistency: "linearizable" })).toBe("while it was away");
   }, 180_000);
 
-  it("elects a new leader when the old one can send but not receive", async ({ skip }) => {
-    skipUnlessHalf(1, skip);
+  it("elects a new leader when the old one can send but not receive", async () => {
     await using test = await TestCluster.start();
     const deaf = test.leader;
     for (const node of test.followers) await test.network.block(node, deaf);
@@ -37,8 +34,7 @@ describe.concurrent("a cluster with broken network links", () => {
     await test.expectNoElection(6);
   }, 180_000);
 
-  it("keeps the leader when a follower can send but not receive", async ({ skip }) => {
-    skipUnlessHalf(2, skip);
+  it("keeps the leader when a follower can send but not receive", async () => {
     await using test = await TestCluster.start();
     const { leader } = test;
     const deaf = test.followers[0]!;
@@ -51,8 +47,7 @@ describe.concurrent("a cluster with broken network links", () => {
     expect(test.leader).toBe(leader);
   }, 180_000);
 
-  it("elects a new leader when the old one can reach only a single voter", async ({ skip }) => {
-    skipUnlessHalf(2, skip);
+  it("elects a new leader when the old one can reach only a single voter", async () => {
     await using test = await TestCluster.start(5);
     const old = test.leader;
     const [bridge, third, fourth, gone] = test.followers;
@@ -67,10 +62,7 @@ describe.concurrent("a cluster with broken network links", () => {
     await client.put("k", "v", { timeoutMs: 10_000 });
   }, 180_000);
 
-  it("keeps a stable leader when two nodes can reach the third node but not each other", async ({
-    skip,
-  }) => {
-    skipUnlessHalf(2, skip);
+  it("keeps a stable leader when two nodes can reach the third node but not each other", async () => {
     await using test = await TestCluster.start();
     const [middle, end] = test.followers;
     // The link between the leader and `end` is cut, while `middle` reaches both.

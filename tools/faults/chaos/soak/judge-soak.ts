@@ -22,6 +22,7 @@ const limits: Limits<NodeLine> = {
   bufferBytes: 2 * MIB,
   nativeBytes: 4 * MIB,
   descriptors: 4,
+  threads: 1,
   diskBytes: 2 * MIB,
 };
 const slowdownMax = 1.5;

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/harness";
+import { Prng, retried, until } from "@d-engine/harness";
 import { DIRECTORY_FORMAT } from "@d-engine/storage/internal";
 import { connect, isEngineError } from "d-engine/client";
 import { ChaosCluster, type NodeBuild } from "../chaos-cluster.js";
@@ -194,7 +194,7 @@ class VersionsRun {
     await replace(third, present);
     const converts = olderFormat < DIRECTORY_FORMAT;
     if (converts) {
-      await this.#until(`every directory to have format ${DIRECTORY_FORMAT}`, () =>
+      await until(`every directory to have format ${DIRECTORY_FORMAT}`, () =>
         cluster.nodes.every((node) => formatOf(cluster, node) === DIRECTORY_FORMAT),
       );
     } else if (thorough) {
@@ -253,13 +253,13 @@ class VersionsRun {
       // After two more purges, no log has the entries that the node is missing.
       const others = cluster.nodes.filter((other) => other !== node);
       const purges = new Map(others.map((other) => [other, this.#purges.get(other) ?? 0]));
-      await this.#until("the other nodes to purge their logs", () =>
+      await until("the other nodes to purge their logs", () =>
         others.every((other) => (this.#purges.get(other) ?? 0) >= purges.get(other)! + 2),
       );
     }
     await this.#start(cluster, node, build);
     if (!needsSnapshot) return;
-    await this.#until(`node ${node} to install a snapshot`, () => {
+    await until(`node ${node} to install a snapshot`, () => {
       return (this.#installs.get(node) ?? 0) > installs;
     });
   }
@@ -267,7 +267,7 @@ class VersionsRun {
   /** Waits until every combination of client and member version has been exercised again. */
   async #waitForCoverage({ operations }: HistoryRecorder): Promise<void> {
     const before = this.#coverage.count(operations);
-    await this.#until("clients and members of both versions to interact", () =>
+    await until("clients and members of both versions to interact", () =>
       isCovered(before, this.#coverage.count(operations)),
     );
   }
@@ -280,14 +280,14 @@ class VersionsRun {
   }
 
   async #lead(cluster: ChaosCluster, network: ProxyNetwork, node: Host): Promise<void> {
-    const deadlineMs = performance.now() + timeoutMs;
-    for (;;) {
-      const reason = await handOver(cluster, network, node, callTimeoutMs);
-      if (reason === undefined) return;
-      if (performance.now() > deadlineMs)
-        throw new Error(`node ${node} did not become leader: ${reason}`);
-      await pause(pollMs);
-    }
+    await retried(
+      `node ${node} to become leader`,
+      async () => {
+        const reason = await handOver(cluster, network, node, callTimeoutMs);
+        if (reason !== undefined) throw new Error(reason);
+      },
+      timeoutMs,
+    );
   }
 
   /**
@@ -313,15 +313,6 @@ class VersionsRun {
         this.#note(`refused: ${error.message}`);
         return error.message;
       }
-    }
-  }
-
-  async #until(what: string, condition: () => boolean): Promise<void> {
-    const deadlineMs = performance.now() + timeoutMs;
-    while (!condition()) {
-      if (performance.now() > deadlineMs)
-        throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
-      await pause(pollMs);
     }
   }
 

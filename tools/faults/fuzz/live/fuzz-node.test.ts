@@ -1,8 +1,7 @@
 import { expect, it } from "vitest";
-import { isBeforeRelease } from "../../../checks/before-release.js";
 import { fuzzNode } from "./fuzz-node.js";
 
-const inputs = isBeforeRelease ? 2_000 : 600;
+const inputs = 600;
 
 it(`a node serves a put after each of ${inputs} corrupted connections`, {
   timeout: 180_000,

@@ -19,6 +19,7 @@ const guestLimits: Limits<Sample> = {
   bufferBytes: 1.5 * MIB,
   nativeBytes: 4 * MIB,
   descriptors: 2,
+  threads: 1,
 };
 const hostLimits: Limits<Sample> = {
   ...guestLimits,
