@@ -1,7 +1,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { freeAddresses, Prng } from "@d-engine/harness";
-import { connect, connectAdmin, type RemoteClient } from "d-engine/client";
+import { freeAddresses, Prng, until } from "@d-engine/harness";
+import { connect, connectAdmin } from "d-engine/client";
+import { WriteLoad } from "../clients/write-load.js";
 import { MemberFleet } from "./member-fleet.js";
 
 export interface LostDirectoriesOptions {
@@ -41,32 +42,33 @@ export async function runLostDirectories(
   });
   await ours.startAll();
   const client = await connect(ours.addresses, { timeoutMs: 10_000, readyTimeoutMs: 30_000 });
-  const load = new Load(client);
+  const load = new WriteLoad("write", client, 5);
+  load.start(1);
   const violations: string[] = [];
   const counts = { wipe: 0, setBack: 0, clone: 0, swapPorts: 0 };
   try {
     for (let at = 0; at < options.strikes && violations.length === 0; at += 1) {
       const strike = at < strikes.length ? strikes[at]! : random.pick(strikes);
       const id = random.pick(ours.ids);
-      progress(`${strike} of node ${id}, ${load.acknowledged.size} writes acknowledged`);
+      progress(`${strike} of node ${id}, ${load.acknowledged} writes acknowledged`);
       counts[strike] += 1;
       const problem = await strikeOf[strike]({ ours, id, load, options, spare: addresses[3]! });
       if (problem !== undefined) violations.push(`${strike} of node ${id}: ${problem}`);
       await waitForRecovery(ours);
     }
     await load.stop();
-    violations.push(...(await load.missing()));
+    violations.push(...(await load.findLost()));
   } finally {
-    await client.close();
+    await load[Symbol.asyncDispose]();
     await ours.stopAll();
   }
-  return { strikes: counts, acknowledged: load.acknowledged.size, violations };
+  return { strikes: counts, acknowledged: load.acknowledged, violations };
 }
 
 interface Struck {
   readonly ours: MemberFleet;
   readonly id: number;
-  readonly load: Load;
+  readonly load: WriteLoad;
   readonly options: LostDirectoriesOptions;
   /** An address that no member uses. */
   readonly spare: string;
@@ -90,7 +92,7 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
     await ours.kill(id);
     const copy = await ours.copy(id, "copy");
     await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
-    await load.waitForWrites(30);
+    await load.writes(30);
     await ours.kill(id);
     await ours.setBack(id, copy);
     await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
@@ -107,7 +109,7 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
         () => true,
         () => false,
       ),
-      load.waitForWrites(200).then(() => false),
+      load.writes(200).then(() => false),
     ]);
     twin.signal("SIGKILL");
     await twin.exited;
@@ -124,7 +126,7 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
     await theirs.startAll();
     await using client = await connect([address]);
     await client.put("whose", "theirs");
-    await load.waitForWrites(150);
+    await load.writes(150);
     const { entries } = await client.scanPrefix("");
     await theirs.stopAll();
     await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
@@ -137,66 +139,9 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
 /** Resolves once all members are active voters again. */
 async function waitForRecovery(ours: MemberFleet): Promise<void> {
   await using admin = connectAdmin(ours.addresses, { timeoutMs: 10_000 });
-  const untilMs = Date.now() + recoveryTimeoutMs;
-  for (;;) {
+  const isRecovered = async () => {
     const { members } = await admin.members();
-    if (members.filter(({ status }) => status === "active").length === ours.ids.length) return;
-    if (Date.now() > untilMs)
-      throw new Error(`the cluster did not recover: ${JSON.stringify(members)}`);
-    await pause(100);
-  }
-}
-
-/** A single writer that tracks its acknowledged keys. */
-class Load {
-  readonly acknowledged = new Set<string>();
-  readonly #client: RemoteClient;
-  readonly #running: Promise<void>;
-  #stopped = false;
-
-  constructor(client: RemoteClient) {
-    this.#client = client;
-    this.#running = this.#run();
-  }
-
-  /** Resolves once `count` more writes have been acknowledged. */
-  async waitForWrites(count: number): Promise<void> {
-    const wanted = this.acknowledged.size + count;
-    const untilMs = Date.now() + recoveryTimeoutMs;
-    while (this.acknowledged.size < wanted) {
-      if (Date.now() > untilMs)
-        throw new Error(`fewer than ${count} writes within ${recoveryTimeoutMs} ms`);
-      await pause(20);
-    }
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    await this.#running;
-  }
-
-  /** Describes up to ten acknowledged writes that are missing. */
-  async missing(): Promise<readonly string[]> {
-    const { entries } = await this.#client.scanPrefix("write/");
-    const there = new Set(entries.map(({ key }) => Buffer.from(key).toString()));
-    const lost = [...this.acknowledged].filter((key) => !there.has(key));
-    return lost.slice(0, 10).map((key) => `${key} was acknowledged but is missing`);
-  }
-
-  async #run(): Promise<void> {
-    for (let count = 1; !this.#stopped; count += 1) {
-      const key = `write/${count}`;
-      // A failed write may or may not have been applied, so only acknowledged ones are tracked.
-      const done = await this.#client.put(key, "").then(
-        () => true,
-        () => false,
-      );
-      if (done) this.acknowledged.add(key);
-      await pause(5);
-    }
-  }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+    return members.filter(({ status }) => status === "active").length === ours.ids.length;
+  };
+  await until("all members to be active", isRecovered, recoveryTimeoutMs);
 }

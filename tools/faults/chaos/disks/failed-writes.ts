@@ -1,5 +1,5 @@
+import { WriteLoad } from "../clients/write-load.js";
 import { DiskBed, until } from "./disk-bed.js";
-import { LoadOnDisks } from "./load-on-disks.js";
 import { type DiskScenario, demand } from "./scenario.js";
 
 /** Segments so small that a new one is needed every few dozen writes. */
@@ -15,11 +15,11 @@ const nextSegment = "log/prepare.tmp";
 async function failsOnce(nodes: 1 | 3, calls: string, file?: string): Promise<string> {
   await using bed = await DiskBed.start({ nodes, args: shortSegments });
   const { leader } = bed;
-  await using load = new LoadOnDisks(await bed.connect(), 2);
+  await using load = new WriteLoad("load", await bed.connect(), 2);
   load.start(4);
   const moreWrites = async (when: string): Promise<void> => {
-    const before = load.count;
-    await until(`writes ${when}`, () => load.count > before + 50);
+    const before = load.acknowledged;
+    await until(`writes ${when}`, () => load.acknowledged > before + 50);
   };
   await moreWrites("before");
   const process = bed.cluster.process(leader);
@@ -41,7 +41,7 @@ async function failsOnce(nodes: 1 | 3, calls: string, file?: string): Promise<st
   await moreWrites("after the restart");
   await load.verify();
   demand(bed.ends.length === 1, () => `${bed.ends.length} nodes exited: ${bed.ends.join("\n")}`);
-  return `exited with code 1; ${load.count} writes acknowledged, none lost`;
+  return `exited with code 1; ${load.acknowledged} writes acknowledged, none lost`;
 }
 
 const scenario = (name: string, nodes: 1 | 3, calls: string, file?: string): DiskScenario => ({

@@ -3,10 +3,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
+import { WriteLoad } from "../clients/write-load.js";
 import { DirectNetwork } from "../network/direct-network.js";
 import type { Host } from "../network/host.js";
 import { type Distribution, distributionOf } from "./statistics.js";
-import { WriteLoad } from "./write-load.js";
 
 export interface FailoverOptions {
   readonly root: string;
@@ -100,7 +100,7 @@ class FailoverRun {
       this.#violations.push(error instanceof Error ? error.message : String(error));
     } finally {
       await cluster.killAll();
-      await Promise.all(loads.map((load) => load.close()));
+      await Promise.all(loads.map((load) => load[Symbol.asyncDispose]()));
     }
     return this.#report(loads);
   }
@@ -201,7 +201,7 @@ class FailoverRun {
       how,
       seed,
       electionTimeoutMs,
-      acknowledged: loads.reduce((sum, load) => sum + load.acknowledged.count, 0),
+      acknowledged: loads.reduce((sum, load) => sum + load.acknowledged, 0),
       failed: failures.length,
       failedPerTime: failures.length / Math.max(1, this.#outages.length),
       outageMs: distributionOf(this.#outages),

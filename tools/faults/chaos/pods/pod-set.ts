@@ -193,10 +193,7 @@ export class PodSet implements NodeLocations {
   async #end(process: NodeProcess, signal: NodeJS.Signals): Promise<Exit> {
     this.#ending.add(process);
     process.signal(signal);
-    const late = setTimeout(() => process.signal("SIGKILL"), graceMs);
-    const exit = await process.exited;
-    clearTimeout(late);
-    return exit;
+    return await process.exitWithin(graceMs);
   }
 
   #launch(pod: number, host: Host): void {

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
 import { JudgedLoad } from "../clients/judged-load.js";
+import { WriteLoad } from "../clients/write-load.js";
 import { compareMembers } from "../compare-members.js";
-import { WriteLoad } from "../failover/write-load.js";
 import { OUTSIDE } from "../network/host.js";
 import { NamespaceNetwork } from "../network/namespace-network.js";
 import { IN_TURN, POD_ACTS, type PodAct } from "./acts.js";
@@ -166,14 +166,13 @@ export class InsideRun {
       await Promise.all(loads.map((load) => load.stop()));
       for (const load of loads) this.#violations.push(...(await load.findLost()));
     } finally {
-      await Promise.all(loads.map((load) => load.stop()));
-      await Promise.all(loads.map((load) => load.close()));
+      await Promise.all(loads.map((load) => load[Symbol.asyncDispose]()));
       for (const load of loads) this.#count(act, load);
     }
   }
 
   #count(act: PodAct, { acknowledged, failures }: WriteLoad): void {
-    this.#acknowledged += acknowledged.count;
+    this.#acknowledged += acknowledged;
     const errors = failures.map((failure) => `${act}: ${failure}`);
     this.#failures.push(...errors);
     if (IN_TURN.has(act)) this.#violations.push(...errors);

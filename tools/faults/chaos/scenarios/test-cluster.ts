@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { Prng, until } from "@d-engine/harness";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
@@ -101,14 +100,6 @@ export class TestCluster implements AsyncDisposable {
     return this.cluster.nodes
       .map((node) => `node ${node}:\n${this.cluster.process(node)?.output ?? "not running"}`)
       .join("\n");
-  }
-
-  /** Rejects with the nodes' output if an election happens within this many election timeouts. */
-  async expectNoElection(timeouts: number): Promise<void> {
-    const before = this.cluster.elections;
-    await pause(timeouts * this.electionTimeoutMs);
-    if (this.cluster.elections === before) return;
-    throw new Error(`unexpected election within ${timeouts} election timeouts:\n${this.output}`);
   }
 
   /** Polls until `condition` holds, or rejects on timeout. */

@@ -16,8 +16,8 @@ export class GoodClient {
     this.#done.catch(() => undefined);
   }
 
-  static async start(addresses: readonly string[]): Promise<GoodClient> {
-    return new GoodClient(await connect([...addresses]));
+  static async start(addresses: readonly string[], timeoutMs = 5_000): Promise<GoodClient> {
+    return new GoodClient(await connect([...addresses], { timeoutMs }));
   }
 
   /** The number of completed write-and-read rounds. */

@@ -26,7 +26,8 @@ import { randomMessage } from "../random-message.js";
 import { GoodClient } from "./good-client.js";
 
 const clusterSecret = "what all members know";
-const times = { electionTimeoutMs: 400, heartbeatIntervalMs: 50, leaseDurationMs: 200 };
+/** All nodes and callers share one event loop, which a busy machine stalls for a second or more. */
+const times = { electionTimeoutMs: 2_000, requestTimeoutMs: 30_000 };
 const random = new Prng(781);
 const unusedAddress = `127.0.0.1:${await freePort()}`;
 
@@ -53,7 +54,7 @@ beforeAll(async () => {
     }),
   );
   await Promise.all(engines.map((engine) => engine.waitReady()));
-  good = await GoodClient.start(addresses);
+  good = await GoodClient.start(addresses, times.requestTimeoutMs);
   await good.servedAgain();
 });
 afterAll(async () => {

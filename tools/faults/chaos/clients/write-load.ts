@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "@d-engine/harness";
 import type { EngineClient } from "d-engine/client";
 import { isEngineError } from "d-engine/client";
 
@@ -11,6 +12,8 @@ export interface Acknowledged {
 /** A key must end up with its last acknowledged value, or with a write of unknown outcome. */
 interface Expected {
   acknowledged: string | undefined;
+  /** The number of acknowledged writes. Only the version shows a loss that was overwritten later. */
+  versionMin: number;
   unknown: string | undefined;
 }
 
@@ -21,8 +24,8 @@ const writeTimeoutMs = 20_000;
  * Continuous writers. Each cycles through its own keys and abandons a key after a write of unknown
  * outcome, so that every key's possible values are known exactly.
  */
-export class WriteLoad {
-  readonly acknowledged = { count: 0 };
+export class WriteLoad implements AsyncDisposable {
+  acknowledged = 0;
   readonly failures: string[] = [];
   /** Called for every acknowledged write. */
   onAcknowledged: (write: Acknowledged) => void = () => undefined;
@@ -53,16 +56,38 @@ export class WriteLoad {
   /** Describes each acknowledged write that is missing. */
   async findLost(): Promise<string[]> {
     const lost: string[] = [];
-    for (const [key, { acknowledged, unknown }] of this.#expected) {
-      const value = await this.#client.getString(key, { consistency: "linearizable" });
-      if (value === acknowledged || (unknown !== undefined && value === unknown)) continue;
-      lost.push(`${key} holds ${value}, but the last acknowledged value is ${acknowledged}`);
+    const stored = new Map<string, { value: string; version: number }>();
+    const pages = this.#client.pages({ prefix: `${this.#name}/` }, { consistency: "linearizable" });
+    for await (const { entries } of pages) {
+      for (const { key, value, version } of entries)
+        stored.set(Buffer.from(key).toString(), { value: Buffer.from(value).toString(), version });
+    }
+    for (const [key, { acknowledged, versionMin, unknown }] of this.#expected) {
+      const { value, version = 0 } = stored.get(key) ?? {};
+      if (value !== acknowledged && (unknown === undefined || value !== unknown))
+        lost.push(`${key} holds ${value}, but the last acknowledged value is ${acknowledged}`);
+      else if (version < versionMin)
+        lost.push(`${key} has version ${version} after ${versionMin} acknowledged writes`);
     }
     return lost;
   }
 
-  close(): Promise<void> {
-    return this.#client.close();
+  /** Resolves once `count` more writes have been acknowledged. */
+  async writes(count: number, timeoutMs?: number): Promise<void> {
+    const wanted = this.acknowledged + count;
+    await until(`${count} more writes`, () => this.acknowledged >= wanted, timeoutMs);
+  }
+
+  /** Stops writing, and rejects if an acknowledged write is missing. */
+  async verify(): Promise<void> {
+    await this.stop();
+    const lost = await this.findLost();
+    if (lost.length > 0) throw new Error(`acknowledged writes were lost: ${lost.join("; ")}`);
+  }
+
+  /** Stops writing, and closes the client. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop().finally(() => this.#client.close());
   }
 
   async #write(writer: number): Promise<void> {
@@ -76,7 +101,11 @@ export class WriteLoad {
 
   /** Returns false if the write's outcome is unknown. */
   async #put(key: string, value: string): Promise<boolean> {
-    const expected = this.#expected.get(key) ?? { acknowledged: undefined, unknown: undefined };
+    const expected = this.#expected.get(key) ?? {
+      acknowledged: undefined,
+      versionMin: 0,
+      unknown: undefined,
+    };
     this.#expected.set(key, expected);
     const calledMs = performance.now();
     try {
@@ -88,7 +117,8 @@ export class WriteLoad {
       return error.outcome !== "unknown";
     }
     expected.acknowledged = value;
-    this.acknowledged.count += 1;
+    expected.versionMin += 1;
+    this.acknowledged += 1;
     this.onAcknowledged({ calledMs, returnedMs: performance.now() });
     return true;
   }
