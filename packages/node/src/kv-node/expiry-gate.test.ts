@@ -1,4 +1,5 @@
 import type { PutOptions } from "@d-engine/client";
+import { prefixRange } from "@d-engine/kv";
 import { describe, expect, it, vi } from "vitest";
 import { EmbeddedClient } from "../clients/embedded-client.js";
 import { NodeBackend } from "../clients/node-backend.js";
@@ -225,7 +226,7 @@ it("a lone node expires more at once only while its leases do not decrease", asy
   }
 });
 
-describe("the limits of the calls that wait for expiry", () => {
+describe("the calls that wait for expiry", () => {
   /** A gate in front of one overdue key, which stays until the test removes it. */
   function blocked(wallClock: boolean) {
     const clock = new VirtualClock();
@@ -238,19 +239,26 @@ describe("the limits of the calls that wait for expiry", () => {
       blockEndedMs: () => Number.NEGATIVE_INFINITY,
       checkServing: () => undefined,
     };
-    const store = { findOverdue: () => ({ leases, isComplete: true }), rangesOf: () => [] };
-    const gate = new ExpiryGate({ driver, store, urgent: { remove: () => false } });
+    const store = {
+      findOverdue: () => ({ leases, isComplete: true }),
+      rangesOf: (command: Uint8Array) => [prefixRange(`${Buffer.from(command)}/`)],
+    };
+    const removals: number[] = [];
+    const urgent = { remove: () => void removals.push(clock.nowMs()) };
+    const checkLeads = () => expect(driver.leads, "leads").toBe(true);
+    const gate = new ExpiryGate({ driver, store, urgent, checkLeads });
     const read = (options = {}) =>
       gate.removed(() => [], [{ wallClock }], new CallDeadline(driver, options));
-    const write = async () => gate.hold(utf8("command"), undefined, async () => "proposed");
-    return { clock, driver, leases, read, write };
+    let writes = 0;
+    const write = async () => gate.hold(utf8(`key ${++writes}`), undefined, async () => "proposed");
+    return { clock, driver, leases, removals, gate, read, write };
   }
 
   it.each([
     { call: "read", wallClock: true, limit: 10_000, beyond: "RATE_LIMITED rejected" },
     { call: "read", wallClock: false, limit: 10_000, beyond: "resolved" },
     { call: "write", wallClock: true, limit: 1_024, beyond: "RATE_LIMITED rejected" },
-  ])("apply to $limit $call calls at a time (wall clock: $wallClock)", async (given) => {
+  ])("are limited to $limit $call calls at a time (wall clock: $wallClock)", async (given) => {
     const bed = blocked(given.wallClock);
     // The virtual clock is slow with this many timers.
     const timers: (() => void)[] = [];
@@ -271,7 +279,7 @@ describe("the limits of the calls that wait for expiry", () => {
     }
   });
 
-  it("leave a read half of its time if the key has a TTL", async () => {
+  it("spend at most half of their time on a key with a TTL", async () => {
     const { clock, read } = blocked(false);
     const state = follow(read({ timeoutMs: 1_000 }));
     await clock.advance(400);
@@ -283,7 +291,7 @@ describe("the limits of the calls that wait for expiry", () => {
   it.each([
     { leads: true, says: "still removing expired keys" },
     { leads: false, says: "the leader has not removed it" },
-  ])("fail a read at its deadline: $says", async ({ leads, says }) => {
+  ])("fail at their deadline: $says", async ({ leads, says }) => {
     const { clock, driver, read } = blocked(true);
     driver.leads = leads;
     const failed = read().catch((error) => error);
@@ -292,7 +300,7 @@ describe("the limits of the calls that wait for expiry", () => {
     expect(await failed).toMatchObject(error);
   });
 
-  it("end a read when it is aborted, or when the node stops serving", async () => {
+  it("end when they are aborted, or when the node stops serving", async () => {
     const { clock, driver, read } = blocked(false);
     const abort = new AbortController();
     const ended = Promise.allSettled([read({ signal: abort.signal }), read()]);
@@ -303,5 +311,33 @@ describe("the limits of the calls that wait for expiry", () => {
       "aborted",
       expect.stringContaining("closed"),
     ]);
+  });
+
+  it("keep their order after the last overdue key has gone, and hold up no other key", async () => {
+    const { clock, leases, gate, write } = blocked(true);
+    const held = write();
+    leases.pop();
+    const passes = () => ["key 1", "key 2"].map((key) => gate.removeBefore(utf8(key)));
+    expect([gate.isActive, ...passes()]).toEqual([true, false, true]);
+    await resolved(clock, held);
+    expect([Boolean(gate.isActive), ...passes()]).toEqual([false, true, true]);
+  });
+
+  it("propose no removal on a node that does not lead", () => {
+    const { driver, gate, removals } = blocked(true);
+    driver.leads = false;
+    expect(() => gate.removeBefore(utf8("key 1"))).toThrow("leads");
+    expect(removals).toEqual([]);
+  });
+
+  it("back off only while the same key is in the way", async () => {
+    const { clock, leases, removals, write } = blocked(true);
+    const refused = write().catch((error) => error);
+    await clock.advance(5);
+    leases[0] = { id: 2 };
+    await clock.advance(100);
+    const delays = removals.slice(1, 6).map((atMs, at) => atMs - removals[at]!);
+    expect(delays).toEqual([1, 2, 4, 1, 2]);
+    expect(await refused).toMatchObject({ code: "RATE_LIMITED", retryAfterMs: 7 });
   });
 });

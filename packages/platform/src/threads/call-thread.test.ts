@@ -50,6 +50,15 @@ describe("a thread that dies", () => {
 });
 
 describe("CallThread", () => {
+  it("reports a death between two calls, and fails no call a second time", async () => {
+    const { thread, failures, outcomes, send, nextEvent } = await startThread();
+    send("exists", ["."]);
+    await nextEvent();
+    thread.setTask(1, { source: "process.exit()", data: 0 });
+    await nextEvent();
+    expect([failures.length, outcomes]).toEqual([1, [true]]);
+  });
+
   it("transfers only the given range, in one call after another", async () => {
     const { thread, outcomes, send } = await startThread();
     const fd = fs.openSync(join(scratch(), "file"), "w+");

@@ -210,6 +210,40 @@ describe("ThreadPool", () => {
     expect(threads).toMatchObject([{ isClosed: true }]);
   });
 
+  it("starts a thread for a call after the last one has ended, and gives it the tasks", async () => {
+    const { pool, clock, threads, run, running, release } = heldPool();
+    release();
+    await clock.advance(GRACE_MS);
+    pool.repeat({ source: "ended", data: 0 })();
+    pool.repeat({ source: "kept", data: 0 });
+    run("late");
+    // A thread that is slow to start is no reason for another.
+    await clock.advance(3 * SWEEP_INTERVAL_MS);
+    threads[1]!.free();
+    expect([running(), [...threads[1]!.tasks]]).toEqual([[undefined, "late"], [2]]);
+  });
+
+  it("takes a response that the event loop has not delivered before it queues a call", () => {
+    const { threads, run, running } = heldPool();
+    run("first");
+    threads[0]!.hasResponded = true;
+    run("second");
+    expect(running()).toEqual(["second"]);
+  });
+
+  it.each([
+    { module: "fs", running: ["a", "b", undefined] },
+    { module: "zlib", running: ["a", "b", "c"] },
+  ])("gives calls of $module $running of three threads", async ({ module, ...expected }) => {
+    const { pool, clock, threads, running } = heldPool();
+    for (const name of "abcd") pool.run({ module, name, priority: "normal" } as Call);
+    for (const at of [1, 2]) {
+      await clock.advance(250);
+      threads[at]!.free();
+    }
+    expect(running()).toEqual(expected.running);
+  });
+
   it("blocks for a queued call through the calls before it", () => {
     const { pool, threads, run, running } = heldPool();
     const awaited = { module: "fs", name: "awaited" } as Call;
