@@ -2,14 +2,12 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { buildOf, commitOf } from "../../faults/chaos/versions/old-build.js";
+import { changedFiles, type Files } from "./frozen-files.js";
 import { freezePrograms } from "./programs/freeze-programs.js";
 import type { ReleaseEntry } from "./releases.mjs";
 import { freezeLists } from "./surface/freeze-lists.js";
 import { loadProduct } from "./surface/product.js";
 import { freezeTypes } from "./types/freeze/freeze-types.js";
-
-/** File contents by path, relative to the folder of a record. */
-type Files = ReadonlyMap<string, string | Uint8Array>;
 
 /**
  * Builds the release and writes each of its records that does not exist yet. An existing record is
@@ -19,11 +17,13 @@ export async function record({ version, commit }: ReleaseEntry, root: string): P
   const builds = join(root, ".chaos", "versions");
   const { root: checkout } = await buildOf(await commitOf(commit, root), { root, folder: builds });
   const tools = join(root, "tools", "checks", "compatibility");
+  const writeChanged = (to: string, files: Files) =>
+    writeFiles(to, changedFiles(dirname(to), version, files));
   const writers: Readonly<Record<string, (to: string) => unknown>> = {
-    "types/gen": (to) => writeFiles(to, freezeTypes(checkout)),
+    "types/gen": (to) => writeChanged(to, freezeTypes(checkout, dirname(to), version)),
     "surface/released": async (to) =>
       writeFiles(to, await freezeLists(await loadProduct(checkout), version, dirname(to))),
-    "programs/released": (to) => writeFiles(to, freezePrograms(root, commit)),
+    "programs/released": (to) => writeChanged(to, freezePrograms(root, commit)),
     "stored-data/released": (to) => {
       const program = join(tools, "stored-data", "dist", "write-fixtures-main.js");
       const args = [program, "--checkout", checkout, "--to", to];
@@ -47,7 +47,7 @@ export async function record({ version, commit }: ReleaseEntry, root: string): P
   }
 }
 
-function writeFiles(folder: string, files: Files): void {
+function writeFiles(folder: string, files: ReadonlyMap<string, string | Uint8Array>): void {
   for (const [path, content] of files) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), content);

@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import type { Files } from "../frozen-files.js";
 
 /** The pages whose blocks are run or checked, as in `tools/checks/readme/pages.ts`. */
 const pages = /^(?:README|docs\/(?!api\/).+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
@@ -22,7 +23,7 @@ function onlyBlocks(markdown: string): string {
  * tests. Each path ends in `.txt`, so that no compiler, linter, test runner or link check mistakes
  * these files for current ones.
  */
-export function freezePrograms(root: string, revision: string): Map<string, string> {
+export function freezePrograms(root: string, revision: string): Files {
   const git = (...args: string[]): string =>
     execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 });
   const found = new Map<string, string>();
@@ -39,5 +40,5 @@ export function freezePrograms(root: string, revision: string): Map<string, stri
       if (!code.includes('from "../')) found.set(`${helper}.ts`, code);
     }
   }
-  return new Map([...found].map(([path, text]) => [`${path}.txt`, text]));
+  return new Map([...found].map(([path, text]) => [`${path}.txt`, Buffer.from(text)]));
 }

@@ -1,4 +1,5 @@
-import { listPaths, readText } from "../../tidy/checkout.js";
+import { join } from "node:path";
+import { readFrozen } from "../frozen-files.js";
 import { VERSIONS } from "../releases.mjs";
 import { type Correction, correct } from "./corrections.js";
 
@@ -9,16 +10,14 @@ export interface Release {
   readonly files: ReadonlyMap<string, string>;
 }
 
-const folder = "tools/checks/compatibility/programs/released";
-
 /** Reads the records of all releases, oldest first, with corrections applied. */
 export function readReleases(corrections: readonly Correction[]): Release[] {
-  const releases = new Map<string, Map<string, string>>();
-  for (const path of listPaths(folder)) {
-    const file = path.slice(folder.length + 1).replace(/\.txt$/, "");
-    const [name = "", ...rest] = file.split("/");
-    const files = releases.get(name) ?? new Map<string, string>();
-    releases.set(name, files.set(rest.join("/"), correct(file, readText(path), corrections)));
-  }
-  return VERSIONS.map((name) => ({ name, files: releases.get(name) ?? new Map() }));
+  return VERSIONS.map((name) => {
+    const frozen = readFrozen(join(import.meta.dirname, "released"), name);
+    const files = [...frozen].map(([stored, bytes]) => {
+      const path = stored.replace(/\.txt$/, "");
+      return [path, correct(`${name}/${path}`, bytes.toString(), corrections)] as const;
+    });
+    return { name, files: new Map(files) };
+  });
 }

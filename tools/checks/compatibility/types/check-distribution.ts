@@ -1,15 +1,8 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { versionsBefore } from "../releases.mjs";
+import { type Files, readFrozen } from "../frozen-files.js";
+import { VERSIONS } from "../releases.mjs";
 import { compilePrograms } from "./compile.js";
 import { findMissingValues } from "./exported-values.js";
 import { describeFindings, type Finding } from "./finding.js";
@@ -18,51 +11,51 @@ import { findUnintended, REMOVED } from "./removed.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 
-/**
- * Returns the folder of frozen programs, which is absent if the release lacked the distribution.
- */
-export function frozenFolder(version: string, distribution: Distribution): string {
-  return join(import.meta.dirname, "gen", version, distribution);
+/** Returns what `freezeTypes` wrote for a distribution, by name. Empty if the release lacked it. */
+export function readFrozenTypes(version: string, distribution: Distribution): Files {
+  const all = [...readFrozen(join(import.meta.dirname, "gen"), version)];
+  const own = all.filter(([path]) => dirname(path) === distribution);
+  return new Map(own.map(([path, bytes]) => [basename(path), bytes]));
 }
 
-/** Describes what breaks the programs of these releases in any distribution, unless it is intended. */
-export async function findTypeBreaks(versions: readonly string[]): Promise<string[]> {
+/** Maps each released export, such as `@d-engine/client connect`, to the first release that lists it. */
+export function readReleasedExports(
+  distribution: Distribution,
+  list: "names.txt" | "values.txt",
+): Map<string, string> {
+  const entries = VERSIONS.flatMap((version) => {
+    const text = readFrozenTypes(version, distribution).get(list)?.toString() ?? "";
+    return (text.match(/.+/g) ?? []).map((line) => [line, version] as const);
+  });
+  return new Map(entries);
+}
+
+/** Describes what breaks the programs of any release in any distribution, unless it is intended. */
+export async function findTypeBreaks(): Promise<string[]> {
   const findings = DISTRIBUTIONS.map(async (distribution) => {
     const where = distribution === "one-package" ? "in the root package: " : "";
-    const found = await checkDistribution(distribution, versions);
+    const found = await checkDistribution(distribution);
     return found.map((finding) => ({ ...finding, problem: where + finding.problem }));
   });
-  const removed = REMOVED.filter(({ changedIn }) =>
-    versionsBefore(changedIn).some((version) => versions.includes(version)),
-  );
-  return describeFindings(findUnintended((await Promise.all(findings)).flat(), removed));
+  return describeFindings(findUnintended((await Promise.all(findings)).flat(), REMOVED));
 }
 
 /**
- * Compiles the frozen programs of releases against the current build of a distribution, and
+ * Compiles the frozen programs of all releases against the current build of a distribution, and
  * loads every value that they export. The root package is checked with both `import` and `require`.
  */
-async function checkDistribution(
-  distribution: Distribution,
-  wanted: readonly string[],
-): Promise<Finding[]> {
-  const versions = wanted.filter((version) => existsSync(frozenFolder(version, distribution)));
+async function checkDistribution(distribution: Distribution): Promise<Finding[]> {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const project = mkdtempSync(join(root, ".tmp", "types-"));
   try {
-    writeProject(project, distribution, versions);
+    writeProject(project, distribution);
     const loaders =
       distribution === "packages" ? (["import"] as const) : (["import", "require"] as const);
-    const values = versions.flatMap((version) =>
-      loaders.map(async (loader) => {
-        const frozen = readFileSync(
-          join(frozenFolder(version, distribution), "values.txt"),
-          "utf8",
-        );
-        const missing = await findMissingValues(frozen, project, loader);
-        return missing.map((finding) => ({ ...finding, version }));
-      }),
-    );
+    const released = readReleasedExports(distribution, "values.txt");
+    const values = loaders.map(async (loader) => {
+      const missing = await findMissingValues([...released.keys()].join("\n"), project, loader);
+      return missing.map((one) => ({ ...one, version: released.get(`${one.from} ${one.name}`)! }));
+    });
     const types = compilePrograms(project, "tsconfig.json").then((errors) =>
       errors.map((finding) => ({ ...finding, version: basename(dirname(finding.file)) })),
     );
@@ -72,11 +65,7 @@ async function checkDistribution(
   }
 }
 
-function writeProject(
-  project: string,
-  distribution: Distribution,
-  versions: readonly string[],
-): void {
+function writeProject(project: string, distribution: Distribution): void {
   // Without a manifest the project belongs to the root package, so "d-engine" resolves to that.
   if (distribution === "packages") writeFileSync(join(project, "package.json"), "{}");
   const config = {
@@ -86,13 +75,12 @@ function writeProject(
     include: ["**/*"],
   };
   writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
-  for (const version of versions) {
-    const from = frozenFolder(version, distribution);
+  for (const version of VERSIONS) {
     mkdirSync(join(project, version));
-    for (const file of readdirSync(from).filter((name) => name.includes(".mts"))) {
-      const bytes = readFileSync(join(from, file));
-      const text = (file.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString();
-      const to = join(project, version, file.replace(/\.mts.*/, ""));
+    for (const [file, bytes] of readFrozenTypes(version, distribution)) {
+      if (!file.endsWith(".mts.gz")) continue;
+      const text = gunzipSync(bytes).toString();
+      const to = join(project, version, basename(file, ".mts.gz"));
       writeFileSync(`${to}.mts`, text);
       if (distribution === "one-package") {
         writeFileSync(`${to}.cts`, text.replace("./Hidden.mjs", "./Hidden.cjs"));

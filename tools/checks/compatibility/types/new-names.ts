@@ -1,9 +1,8 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Declarations } from "../../../build/one-package/declarations.mjs";
 import { typesOf } from "../../../build/one-package/manifests.mjs";
-import { VERSIONS } from "../releases.mjs";
-import { frozenFolder } from "./check-distribution.js";
+import { readReleasedExports } from "./check-distribution.js";
 import { type Distribution, readEntries } from "./freeze/entries.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
@@ -56,10 +55,7 @@ export function readExported(distribution: Distribution): Set<string> {
 
 /** Reads the names that any release exported. */
 export function readReleased(distribution: Distribution): Set<string> {
-  const files = VERSIONS.map((version) => join(frozenFolder(version, distribution), "names.txt"));
-  return new Set(
-    files.filter(existsSync).flatMap((file) => readFileSync(file, "utf8").trim().split("\n")),
-  );
+  return new Set(readReleasedExports(distribution, "names.txt").keys());
 }
 
 /** Reads the index at the end of each page of the API reference. It omits deprecated names. */
