@@ -11,7 +11,7 @@ export const LONG_FILES = [
   "tools/checks/packages/sveltekit.test.ts",
   "tools/checks/compatibility/shared-directory/shared-directory.test.ts",
   "tools/checks/compatibility/programs/programs.test.ts",
-  "tools/checks/compatibility/stored-data/later-releases.test.ts",
+  "tools/checks/compatibility/stored-data/all-releases.test.ts",
   "tools/checks/compatibility/surface/single-node.test.ts",
   "tools/checks/interop/bullmq.test.ts",
   "tools/checks/readme.test.ts",

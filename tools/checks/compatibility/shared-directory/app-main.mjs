@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { serveCalls } from "@d-engine/harness/serve-calls";
 import { openQueues } from "./app-queues.mjs";
 import { openMixedQueue } from "./app-steps.mjs";
 
@@ -59,6 +60,7 @@ async function write() {
 }
 
 export const commands = {
+  loaded: async () => undefined,
   /** @param {string} dataDir @param {{ mayHost?: boolean, cacheBytes?: number }} [options] */
   async startShared(dataDir, options = {}) {
     const shared = await SharedEngine.start(dataDir, { ...settings, ...options });
@@ -132,16 +134,6 @@ export const commands = {
   close: () => engine.close(),
 };
 
-process.on("message", async (message) => {
-  const { id, command, args } =
-    /** @type {{ id: number, command: keyof typeof commands, args: [] }} */ (message);
-  try {
-    send({ id, result: await /** @type {() => Promise<unknown>} */ (commands[command])(...args) });
-  } catch (error) {
-    const { code, message } = /** @type {import("d-engine").EngineError} */ (error);
-    send({ id, error: { code, message } });
-  }
-});
+serveCalls([commands]);
 // Do not outlive a test runner that was killed.
 process.on("disconnect", () => process.exit());
-send({ id: 0 });

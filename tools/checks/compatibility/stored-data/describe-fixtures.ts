@@ -18,6 +18,7 @@ import {
   locksReleased,
   nodesReady,
   readAddresses,
+  readExpectation,
   readFeatureLevel,
   SMALL,
   startNodes,
@@ -27,15 +28,10 @@ import {
 /** Lease time advances only while a node runs, not while the fixture sits in the repository. */
 const passedMsMax = 600_000;
 
-/** The names of the fixtures that a release has written. */
-export function fixturesOf(version: string): string[] {
-  return readdirSync(join(import.meta.dirname, "released", version));
-}
-
-/** Declares tests that open each fixture of a release with the current packages. */
-export function describeFixtures(version: string): void {
-  describe.each(fixturesOf(version))(`${version}/%s, opened with the current packages`, (name) => {
-    const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
+/** Declares tests that open the fixture in `folder`, and compare it with what its release read. */
+export function describeContent(folder: string): void {
+  describe("opened with the current packages", () => {
+    const fixture = new Fixture(folder);
     beforeAll(async () => {
       await fixture.unpack();
       await fixture.open();
@@ -77,7 +73,7 @@ export class Fixture {
 
   constructor(folder: string) {
     this.#folder = folder;
-    this.expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expectation;
+    this.expected = readExpectation(folder);
   }
 
   /** Each directory's startup count, or `undefined` if it does not record one. */

@@ -1,16 +1,13 @@
-import { join } from "node:path";
 import * as bullmq from "bullmq";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { bullmqBackend } from "d-engine/adapters/bullmq";
 import { type Queue, queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { Fixture, fixturesOf } from "./describe-fixtures.js";
+import { Fixture } from "./describe-fixtures.js";
 import { dataOf, HOUR_MS, NO_REDIS, readJobs, resultOf } from "./job-content.js";
 import { runCommand } from "./run-command.js";
 import { locksReleased } from "./stored-nodes.js";
 
-/** The fixtures that `fill-jobs.ts` has filled. */
-const withJobs = ["killed-with-jobs", "encrypted-backup", "page-files-with-jobs"];
 /** By then every delay and backoff is over. */
 const nextDayMs = 24 * HOUR_MS;
 
@@ -30,10 +27,9 @@ interface Opened {
  * ones. Both libraries take due times from `Date`, which is frozen at the time of the recording until a
  * test moves it.
  */
-export function describeJobs(version: string): void {
-  const names = fixturesOf(version).filter((name) => withJobs.includes(name));
-  describe.each(names)(`the jobs of ${version}/%s`, (name) => {
-    const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
+export function describeJobs(folder: string): void {
+  describe("has jobs that", () => {
+    const fixture = new Fixture(folder);
     const { recordedAt, content } = fixture.expected.jobs!;
     const opened = { recordedAt, closable: [] } as Partial<Opened> as Opened;
     beforeAll(async () => {

@@ -1,12 +1,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { EmbeddedEngine } from "d-engine";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { fixturesOf } from "./describe-fixtures.js";
 import { unpackDirectory } from "./packed-directory.js";
 import { runCommand } from "./run-command.js";
-import { type Expectation, SMALL } from "./stored-nodes.js";
+import { readExpectation, SMALL } from "./stored-nodes.js";
 
 const shared = ["original 1", "original 2"];
 
@@ -29,19 +28,17 @@ const fixtures = [
 ] as const;
 
 /** Declares tests that list, restore and continue a target in which a release has backed up two stores. */
-export function describeLines(version: string): void {
-  const present = fixtures.filter(({ name }) => fixturesOf(version).includes(name));
-  describe.each(present)(`the backups of ${version}/$name`, ({ name, current, other, ...keys }) => {
-    const read = (file: string) =>
-      readFileSync(join(import.meta.dirname, "released", version, name, file));
-    const { lines, opening } = JSON.parse(read("expected.json").toString()) as Expectation;
+export function describeLines(fixture: string): void {
+  const { name, current, other, ...keys } = fixtures.find((one) => one.name === basename(fixture))!;
+  describe("has backups that", () => {
+    const { lines, opening } = readExpectation(fixture);
     const { backupKey } = opening!;
     let folder: string;
     let backupTo: string;
     beforeEach(async () => {
       folder = mkdtempSync(join(tmpdir(), "d-engine-lines-"));
       backupTo = join(folder, "backups");
-      await unpackDirectory(read("1.json.gz"), backupTo);
+      await unpackDirectory(readFileSync(join(fixture, "1.json.gz")), backupTo);
     });
     afterEach(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -1,8 +1,8 @@
-import { join } from "node:path";
+import { basename } from "node:path";
 import type { EngineClient } from "d-engine";
 import { type Queue, queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { Fixture, fixturesOf } from "./describe-fixtures.js";
+import { Fixture } from "./describe-fixtures.js";
 import { UNRECEIVED } from "./fill-steps.js";
 import { HOUR_MS } from "./job-content.js";
 import {
@@ -13,8 +13,6 @@ import {
   stepHandler,
 } from "./step-handlers.js";
 
-/** The fixtures that `fill-steps.ts` has filled. */
-const withSteps = ["killed-with-steps", "continuous-backup", "killed-with-journals"];
 const patience = { timeoutMs: 20_000 };
 
 /** The node that the tests of one fixture share. Each test finishes only its own jobs. */
@@ -27,10 +25,9 @@ interface Opened extends StepQueues {
  * Declares tests that finish the jobs that a release has paused, through the public API. `Date` is
  * frozen at the time of the recording until a test moves it.
  */
-export function describeSteps(version: string): void {
-  const names = fixturesOf(version).filter((name) => withSteps.includes(name));
-  describe.each(names)(`the jobs with steps of ${version}/%s`, (name) => {
-    const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
+export function describeSteps(folder: string): void {
+  describe("has jobs with steps that", () => {
+    const fixture = new Fixture(folder);
     const { recordedAt, content } = fixture.expected.steps!;
     const opened = { recordedAt } as Opened;
     beforeAll(async () => {
@@ -47,7 +44,7 @@ export function describeSteps(version: string): void {
       expect(await readSteps(opened)).toMatchObject(content);
     });
     const tests =
-      name === "killed-with-journals"
+      basename(folder) === "killed-with-journals"
         ? [testJournals, testStreams]
         : [testSignals, testChildren, testDedupeAndTimes];
     for (const test of tests) test(opened);

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
 import { FORMAT_VERSION } from "../../../../packages/storage/src/format/log-format.js";
 import { FORMAT_CHANGES, RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
-import { describeFixtures, fixturesOf } from "./describe-fixtures.js";
+import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.js";
 import { SCENARIOS } from "./write-scenarios.js";
 
 it("has fixtures in the current storage format (see docs/internals/releasing.md)", () => {
@@ -15,8 +15,9 @@ it.each(VERSIONS)("version %s has every kind of fixture that it supports", (vers
   const kinds = Object.entries(SCENARIOS)
     .filter(([, { since }]) => !versionsBefore(since).includes(version))
     .map(([name]) => name);
-  expect(fixturesOf(version)).toEqual(expect.arrayContaining(kinds));
+  const present = FIXTURES.filter((one) => one.version === version).map(({ name }) => name);
+  expect(present).toEqual(expect.arrayContaining(kinds));
 });
 
-// To keep `npm test` fast, check one release; later-releases.test.ts covers the others.
-describeFixtures(VERSIONS[0]!);
+// all-releases.test.ts opens the others.
+for (const fixture of FIXTURES.filter(isQuick)) describeFixture(fixture);

@@ -44,6 +44,10 @@ export interface Expectation {
   readonly lines?: TwoLines;
 }
 
+export function readExpectation(fixture: string): Expectation {
+  return JSON.parse(readFileSync(join(fixture, "expected.json"), "utf8"));
+}
+
 /** The backups of two stores in one target. */
 export interface TwoLines {
   /** The output of `snapshot list --json`, without locations. */
