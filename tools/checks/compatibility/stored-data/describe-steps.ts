@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { EngineClient } from "d-engine";
-import { type Queue, queue } from "d-engine/jobs";
+import { queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { Fixture } from "./describe-fixtures.js";
 import { UNRECEIVED } from "./fill-steps.js";
@@ -19,6 +19,8 @@ const patience = { timeoutMs: 20_000 };
 interface Opened extends StepQueues {
   readonly client: EngineClient;
   readonly recordedAt: number;
+  /** The jobs as the release inspected them, by their data. */
+  readonly content: object;
 }
 
 /**
@@ -29,7 +31,7 @@ export function describeSteps(folder: string): void {
   describe("has jobs with steps that", () => {
     const fixture = new Fixture(folder);
     const { recordedAt, content } = fixture.expected.steps!;
-    const opened = { recordedAt } as Opened;
+    const opened = { recordedAt, content } as Opened;
     beforeAll(async () => {
       await fixture.unpack();
       await fixture.open();
@@ -97,7 +99,7 @@ function testChildren(opened: Opened): void {
     ],
     ["the sibling of a failed child", "settled", "signal 1 of settled", ["rejected", "fulfilled"]],
   ])("are woken by %s", async (_, id, child, middle) => {
-    await opened.pieces.send(await idOf(opened.pieces, child), "go", "sent");
+    await opened.pieces.send(idOf(opened, child), "go", "sent");
     await expectFinish(opened, { [id]: resumed(middle) }, [`${child}: last`, `${id}: last`]);
   });
 
@@ -117,8 +119,8 @@ function testChildren(opened: Opened): void {
 
 function testDedupeAndTimes(opened: Opened): void {
   it("run after the paused job that has their dedupe key", async () => {
-    const ahead = await idOf(opened.flows, "signal ahead");
-    const behind = await idOf(opened.flows, "plain behind");
+    const ahead = idOf(opened, "signal ahead");
+    const behind = idOf(opened, "plain behind");
     await opened.flows.send(ahead, "go", "sent");
     const results = { [ahead]: resumed("sent"), [behind]: ranBy("new", "plain behind") };
     const runs = ["signal ahead: last", "plain behind: first", "plain behind: last"];
@@ -126,7 +128,7 @@ function testDedupeAndTimes(opened: Opened): void {
   });
 
   it("continue when their sleep, timeout, backoff, delay or debounce ends", async () => {
-    const id = await idOf(opened.flows, "plain debounced");
+    const id = idOf(opened, "plain debounced");
     const options = { dedupe: "debounced", debounceMs: HOUR_MS };
     expect(await opened.flows.add("plain newer", options)).toMatchObject({ id, added: false });
     vi.setSystemTime(opened.recordedAt + 2 * HOUR_MS);
@@ -170,8 +172,9 @@ function testJournals(opened: Opened): void {
   });
 
   it("retry a step after its backoff, with its count of attempts and its idempotency key", async () => {
-    const { state, steps } = (await opened.flows.inspect("backoff"))!;
-    expect(state).toBe("delayed");
+    const { steps } = (await opened.flows.inspect("backoff"))!;
+    // The workers of the earlier tests have not ended the backoff.
+    expect(steps.at(-1)).toMatchObject({ name: "flaky", attempts: 2, error: { name: "Error" } });
     vi.setSystemTime(opened.recordedAt + 2 * HOUR_MS);
     await using _ = opened.flows.work(stepHandler("new"), { onError: () => undefined });
     // The release has thrown the key as the message of its error.
@@ -225,8 +228,9 @@ function ranBy(build: "old" | "new", middle: unknown): unknown[] {
   return [`first by ${build}`, middle, `last by ${build}`];
 }
 
-async function idOf(jobs: Queue<string>, data: string): Promise<string> {
-  return (await jobs.list("delayed")).jobs.find((job) => job.data === data)!.id;
+/** A list of delayed jobs could miss the job, because a worker replays the last pauses of a killed one. */
+function idOf({ content }: Opened, data: string): string {
+  return (content as Record<string, { id: string }>)[data]!.id;
 }
 
 /** Works until these jobs have completed. Returns their results by id, and every step that ran. */
