@@ -39,6 +39,10 @@ export async function buildOf(
   await run("tar", ["-xf", archive, "-C", checkout]);
   await rm(archive);
   if (mayShare) await shareInstalled(root, checkout, lock);
+  // The commit's own CI has checked its types, which takes half of the build's time.
+  const config = join(checkout, "tsconfig.base.json");
+  const options = await readFile(config, "utf8");
+  await writeFile(config, options.replace('"compilerOptions": {', '$& "noCheck": true,'));
   // Up to 0.2.0 the script was directly in `tools`.
   const tools = existsSync(join(checkout, "tools", "build")) ? join("tools", "build") : "tools";
   await run(process.execPath, [join(tools, "ensure-built.mjs")], { cwd: checkout });

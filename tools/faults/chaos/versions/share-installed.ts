@@ -2,17 +2,34 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-interface Lock {
-  readonly packages: Readonly<Record<string, { readonly link?: boolean; resolved?: string }>>;
+interface LockEntry {
+  readonly version?: string;
+  readonly link?: boolean;
+  readonly resolved?: string;
+  readonly dependencies?: object;
+  readonly peerDependencies?: object;
 }
 
-/** Whether two lock files pin the same third-party packages, ignoring workspace packages. */
-export function haveSameDependencies(one: string, other: string): boolean {
-  const [ours, theirs] = [one, other].map((text) => {
-    const packages = Object.entries((JSON.parse(text) as Lock).packages);
-    return JSON.stringify(packages.filter(([path, { link }]) => isInstalled(path) && !link));
+interface Lock {
+  readonly packages: Readonly<Record<string, LockEntry>>;
+}
+
+const buildTools = ["typescript", "rolldown"];
+
+/**
+ * Whether `present` pins the same versions as `earlier` of the third-party packages that the earlier
+ * product imports or is built with. Both are lock files.
+ */
+export function haveSameDependencies(earlier: string, present: string): boolean {
+  const [theirs, ours] = [earlier, present].map((text) => (JSON.parse(text) as Lock).packages);
+  const imported = Object.entries(theirs!)
+    .filter(([path]) => path.startsWith("packages/"))
+    .flatMap(([, entry]) => Object.keys({ ...entry.dependencies, ...entry.peerDependencies }));
+  return [...imported, ...buildTools].every((name) => {
+    const entry = theirs![`node_modules/${name}`];
+    if (entry === undefined || entry.link) return true;
+    return entry.version === ours![`node_modules/${name}`]?.version;
   });
-  return ours === theirs;
 }
 
 /**
@@ -33,6 +50,3 @@ export async function shareInstalled(root: string, checkout: string, lock: strin
   // npm and `ensure-built.mjs` take this file as the mark of a finished installation.
   await writeFile(join(target, ".package-lock.json"), lock);
 }
-
-/** All other lock entries are workspace folders. */
-const isInstalled = (path: string): boolean => path.startsWith("node_modules/");
