@@ -26,7 +26,7 @@ const setupFiles = [
 /** Node.js loads the shipped build itself, without a transform. */
 const shipped = /\/lib\/.*\.cjs$/;
 const shared = {
-  setupFiles: [...setupFiles, "tools/harness/src/test-environment.ts"],
+  setupFiles: [...setupFiles, "tools/harness/src/test-environment.ts"] as string[],
   pool: "forks",
   testTimeout: 60_000,
   // Poll long enough for a busy machine.

@@ -28,17 +28,14 @@ export class Rehearsal {
   /** For each block, maps the addresses shown in the docs to the free ones that it runs with. */
   readonly #addresses = new Map<Block, ReadonlyMap<string, string>>();
   readonly #blocks: readonly Block[];
-  readonly #files: ReadonlyMap<string, string>;
   #running: Promise<unknown> = Promise.resolve();
 
-  /** `files` are extra programs, by relative path. They are type-checked but not run. */
-  constructor(blocks: readonly Block[], files: ReadonlyMap<string, string> = new Map()) {
+  constructor(blocks: readonly Block[]) {
     mkdirSync(join(root, ".tmp"), { recursive: true });
     this.folder = mkdtempSync(join(root, ".tmp", "readme-"));
     this.#workspaces = join(this.folder, "workspaces");
     mkdirSync(this.#workspaces);
     this.#blocks = blocks;
-    this.#files = files;
     this.#scenes = scenesOf(blocks);
     for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
   }
@@ -51,7 +48,7 @@ export class Rehearsal {
       fileOf(block),
       this.#withAddresses(block, block.code),
     ]);
-    for (const [path, text] of [...texts, ...this.#files]) {
+    for (const [path, text] of texts) {
       mkdirSync(dirname(join(this.#workspaces, path)), { recursive: true });
       writeFileSync(join(this.#workspaces, path), text);
     }
