@@ -16,8 +16,8 @@ export const KIND_NAMES = ["guests", ...Object.keys(OPERATIONS)] as readonly Kin
 const roles = ["host", "guest", "visitor"] as const;
 type Role = (typeof roles)[number];
 
-/** Bounded caches, and the source of a module that is loaded late, account for up to 40 KiB. */
-const objectBytesMax = { host: 128 * KIB, guest: 96 * KIB, visitor: 32 * KIB };
+/** The host's page cache holds other pages each time, and its log other entries. */
+const objectBytesMax = { host: 192 * KIB, guest: 64 * KIB, visitor: 32 * KIB };
 /**
  * These kinds ignore the scale. The host keeps a guest's session for a minute, and the names of
  * 4,096 uploads, so more of them would look like a leak.
@@ -156,5 +156,5 @@ export class LeakCheck implements AsyncDisposable {
 function outsideLimits(before: Usage, after: Usage): Limits<Usage> {
   const newThreads = Math.max(0, (after.threads ?? 0) - (before.threads ?? 0));
   const nativeBytes = (6 + 10 * newThreads) * MIB;
-  return { bufferBytes: 2 * MIB, nativeBytes, descriptors: 2, threads: 8 };
+  return { bufferBytes: 3 * MIB, nativeBytes, descriptors: 2, threads: 8 };
 }

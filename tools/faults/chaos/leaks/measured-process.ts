@@ -1,5 +1,5 @@
 import { writeHeapSnapshot } from "node:v8";
-import { type SharedConfig, SharedEngine } from "d-engine";
+import { type EngineClient, type SharedConfig, SharedEngine } from "d-engine";
 import { acquireLock } from "d-engine/coordination";
 import {
   DATA_PREFIX,
@@ -60,8 +60,7 @@ export class MeasuredProcess {
     // This waits until the last killed guest has lost its lock.
     await (await acquireLock(engine.client(), "held")).release();
     await engine.client().deleteRange({ prefix: DATA_PREFIX });
-    // The store keeps the keys of its latest revision.
-    await engine.client().put("settled", "");
+    await overwriteCaches(engine.client());
     await engine.admin.compact();
     await engine.admin.backUp({ full: true });
   }
@@ -83,4 +82,17 @@ export class MeasuredProcess {
   #nextId(): string {
     return `${this.#name}-${String(this.#ids++).padStart(9, "0")}`;
   }
+}
+
+/**
+ * The store keeps the keys of its latest revision, the creates and deletes among its last 1,024
+ * events, and 256 counts of ranges at past revisions.
+ */
+async function overwriteCaches(client: EngineClient): Promise<void> {
+  await client.put("settled/a", "");
+  await Promise.all(Array.from({ length: 1_024 }, () => client.put("settled/b", "")));
+  const { revision } = await client.put("settled/b", "");
+  await client.put("settled/b", "");
+  for (let at = 0; at < 256; at++)
+    await client.range({ start: "settled/", end: `settled/c${at}` }, { revision, limit: 1 });
 }

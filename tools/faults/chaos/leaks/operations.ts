@@ -1,6 +1,7 @@
 import { rejects, strictEqual } from "node:assert";
 import { type SharedConfig, SharedEngine } from "d-engine";
-import { transact, withLock } from "d-engine/coordination";
+import { checkHealth } from "d-engine/console";
+import { schedule, transact, withLock } from "d-engine/coordination";
 import { JobFailedError, queue } from "d-engine/jobs";
 
 /** Runs an operation once. `id` is new each time, so that any table that keeps ids grows. */
@@ -34,6 +35,8 @@ export const OPERATIONS = {
   transactions: { count: 500, callers: 32, setUp: transactions },
   locks: { count: 250, callers: 16, setUp: locks },
   watches: { count: 250, callers: 16, setUp: watches },
+  schedules: { count: 100, callers: 16, setUp: schedules },
+  "health checks": { count: 25, callers: 1, setUp: healthChecks },
   backups: { count: 8, callers: 1, setUp: backups },
 } satisfies Record<string, Kind>;
 
@@ -120,6 +123,22 @@ function watches({ engine }: Site): Operation {
     await client.put(DATA_PREFIX + id, id);
     for await (const _ of watch) break;
   };
+}
+
+function schedules({ engine }: Site): Operation {
+  const client = engine.client();
+  return async (id) => {
+    const watch = client.watch({ prefix: `_coordination/schedule/${id}/` });
+    await watch.ready();
+    const yearly = schedule(client, id, "0 0 1 1 *", () => undefined);
+    for await (const _ of watch) break;
+    await yearly.close();
+    await client.deleteRange({ prefix: `_coordination/schedule/${id}/` });
+  };
+}
+
+function healthChecks({ engine }: Site): Operation {
+  return () => Promise.all([checkHealth(engine), engine.metrics(), engine.admin.status()]);
 }
 
 function backups({ engine }: Site): Operation {

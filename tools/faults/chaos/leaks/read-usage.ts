@@ -32,9 +32,9 @@ export const MEASURED_ENVIRONMENT = {
 /** Measures this process, which needs `--expose-gc`. */
 export async function readUsage(): Promise<Usage> {
   // Buffers and weakly held objects are freed only after the collection that finds them.
-  globalThis.gc!();
+  collect();
   await nextIteration();
-  globalThis.gc!();
+  collect();
   const { heapUsed, external } = process.memoryUsage();
   const code = getHeapCodeStatistics();
   const anonymous = anonymousBytes();
@@ -47,6 +47,14 @@ export async function readUsage(): Promise<Usage> {
     descriptors: open && open.filter((path) => /^(\/|socket:)/.test(path)).length - pageFiles.size,
     threads: open?.filter((path) => path === "anon_inode:[eventpoll]").length,
   };
+}
+
+function collect(): void {
+  const gc = globalThis.gc as unknown as (options?: object) => void;
+  // Newer versions of V8 otherwise keep tens of megabytes of empty pages, which no statistic shows.
+  gc({ type: "major", execution: "sync", flavor: "last-resort" });
+  // On Node.js 20, only a call without options collects everything.
+  gc();
 }
 
 function anonymousBytes(): number | undefined {
