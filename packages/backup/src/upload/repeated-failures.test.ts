@@ -149,7 +149,7 @@ describe("a full backup", () => {
   });
 
   it("removes its own unfinished uploads, except a piece that may be in flight", async () => {
-    const store = await wrote(await started());
+    const store = await wrote(await started({ backupsKept: 1 }));
     const [backup, piece] = [store.target.objects("backup")[0]!, store.target.objects("piece")[0]!];
     const next = { ...piece, from: piece.to, to: { ...piece.to, index: piece.to.index + 1 } };
     const nameOf = (object: typeof piece) => named(object, object).name;
@@ -161,6 +161,26 @@ describe("a full backup", () => {
     expect([...store.target.unfinished]).toEqual([...others.map(nameOf), "notes"]);
   });
 
+  it.each([0, 1])(
+    "whose response was lost is kept, and %i writes later another is taken",
+    async (writes) => {
+      const store = await started({ backupLagMs: 0, backupsKept: 3 });
+      store.target.fault = "lose";
+      await store.after(hour, 1);
+      store.target.fault = undefined;
+      const calls = await store.after(5_000, writes);
+      expect(calls).toBe(writes ? "list read list write read" : "list read");
+      expect(store.scheduler.counters).toMatchObject({ saved: 2 + writes, failed: 1 });
+    },
+  );
+
+  it("that starts a series backs off if it fails after the listing", async () => {
+    const store = new BackedUpStore({ backupLagMs: 1_000 });
+    store.target.fault = "write";
+    for (const ms of [0, 4_999, 1]) await store.after(ms, 1);
+    expect(store.lines.map((line) => /\d+ ms/.exec(line)?.[0])).toEqual(["5000 ms", "10000 ms"]);
+  });
+
   it("of an unchanged store is taken again once a key is set", async () => {
     const store = await started({ backupLagMs: 0 });
     store.start({ backupKey: "a secret of enough length" });
@@ -168,6 +188,72 @@ describe("a full backup", () => {
     await store.backUp();
     expect(store.target.objects("backup").map((one) => one.isEncrypted)).toEqual([false, true]);
   });
+});
+
+describe("nothing is deleted", () => {
+  it("with backupsKept 0, not even merged pieces", async () => {
+    const store = await started({ backupsKept: 0 });
+    for (let count = 0; count < 16; count++) await wrote(store);
+    await store.after(1);
+    await store.backUp(true);
+    expect(store.target.objects("piece")).toHaveLength(17);
+  });
+
+  it.each(["the store is damaged", "a predecessor's large backup is not verified"])(
+    "while %s",
+    async (why) => {
+      const store = await wrote(await started());
+      await store.backUp(true);
+      const { name } = store.target.objects("backup")[1]!;
+      if (why.includes("large")) store.target.files.set(name, Buffer.alloc(17 * 2 ** 20));
+      else store.isDamaged = true;
+      store.start({ backupsKept: 1 });
+      await store.after(hour);
+      expect([store.scheduler.counters.unchanged, store.target.revisions]).toEqual([1, [1, 2]]);
+    },
+  );
+});
+
+describe("a stop", () => {
+  it("gives each upload its time, leaves no timer, and then takes no backup", async () => {
+    const store = await started();
+    const timers: { delayMs: number; isCanceled: boolean }[] = [];
+    const setTimer = (delayMs: number) => {
+      const timer = { delayMs, isCanceled: false };
+      timers.push(timer);
+      return { cancel: () => Object.assign(timer, { isCanceled: true }) };
+    };
+    Object.assign(store.target.clock, { setTimer });
+    store.start();
+    store.put();
+    await store.scheduler.close(7_000);
+    store.put();
+    await store.scheduler.finish();
+    expect(timers).toEqual(
+      [7_000, 3_000, 2_000, 1_500].map((delayMs) => ({ delayMs, isCanceled: true })),
+    );
+    await store.scheduler.close(7_000);
+    await expect(store.backUp()).rejects.toMatchObject({ code: "NOT_LEADER" });
+  });
+
+  it("does not try a target again that has failed during the close", async () => {
+    const store = await started();
+    store.target.fault = "write";
+    store.put();
+    await store.scheduler.close(60_000);
+    store.target.calls.length = 0;
+    await store.scheduler.finish();
+    expect(store.target.calls).toEqual([]);
+  });
+});
+
+it("reports the time up to which a failing target has the writes", async () => {
+  const store = await wrote(await started());
+  store.target.fault = "write";
+  await store.after(1_000, 1);
+  const currentAtMs = store.target.nowMs;
+  await store.after(20_000);
+  expect(store.scheduler.report()).toMatchObject({ currentAtMs, lagMs: 20_000 });
 });
 
 describe("pieces without writes", () => {
