@@ -192,7 +192,10 @@ export const serverMutations = [
     breaks: "unsentBytesMax is enforced over HTTP/1.1",
     file: "packages/server/src/wire/http1/http1-connection.ts",
     find: "if (this.#requests.length === 1) this.#serveNext();",
-    replace: "this.#setup.handle(request, response, this);",
+    replace:
+      'response.once("close", () => {\n' +
+      "  this.#requests.shift();\n  this.#parse();\n});\n" +
+      "this.#setup.handle(request, response, this);",
     tests: ["packages/d-engine/test/transport-limits.test.ts"],
   },
   {
