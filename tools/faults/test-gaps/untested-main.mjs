@@ -29,9 +29,12 @@ const root = process.cwd();
  */
 async function measure(files, tests) {
   const folder = scratchFolder();
+  // Vitest matches each module against each pattern, after each test file.
+  const isFew = files.length <= 100;
+  const patterns = new Set(files.map((file) => (isFew ? file : `${packageOf(file)}/src/**/*.ts`)));
   const coverage = [
     ...["enabled", "reportOnFailure", "reporter=json", `reportsDirectory=${folder}/coverage`],
-    ...files.map((file) => `include=${file}`),
+    ...[...patterns].map((pattern) => `include=${pattern}`),
   ].map((option) => `--coverage.${option}`);
   // The tests run from source and are counted, which makes them several times slower.
   const options = [`--project=${UNIT_PROJECT}`, "--reporter=dot", "--testTimeout=300000"];
