@@ -62,7 +62,9 @@ function demo(testBody = "expect([limit(1), limit(10)]).toEqual([1, 9]);") {
   function start(name: string, ...args: string[]) {
     const stateOf = () => [git("status", "--short"), git("diff"), fs.readdirSync(scratch)];
     const before = stateOf();
-    const env = { PATH: process.env.PATH, HOME: process.env.HOME, TMPDIR: scratch };
+    // The first run downloads tools with npm, which keeps its compile cache in TMPDIR by default.
+    const folders = { TMPDIR: scratch, NODE_COMPILE_CACHE: join(folder, "compile-cache") };
+    const env = { PATH: process.env.PATH, HOME: process.env.HOME, ...folders };
     const npmSettings = Object.entries(process.env).filter(([key]) =>
       /^npm_config_|proxy$/i.test(key),
     );
