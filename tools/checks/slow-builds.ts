@@ -73,7 +73,7 @@ export class SlowBuilds implements Reporter {
     }
   }
 
-  /** The tests under a folder are no part of what it builds. A path that is missing throws. */
+  /** Hashes the files under these paths, except the tests in folders. Throws if a path is missing. */
   #stateOf(paths: readonly string[]): string {
     const files = paths.flatMap((path) =>
       statSync(join(this.#root, path)).isFile()

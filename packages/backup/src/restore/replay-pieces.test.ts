@@ -89,7 +89,7 @@ describe("a restore", () => {
     expect((await store.load({ cluster: store.clusterId })).origin.highestRevision).toBe(2);
   });
 
-  it("of one full backup is told of the writes after it", async () => {
+  it("of one full backup reports the writes that follow it", async () => {
     const { store } = await withPiece();
     await store.backUp(true);
     const warnings = store.target

@@ -217,7 +217,7 @@ describe("ThreadPool", () => {
     pool.repeat({ source: "ended", data: 0 })();
     pool.repeat({ source: "kept", data: 0 });
     run("late");
-    // A thread that is slow to start is no reason for another.
+    // The pool must not add a thread only because another is slow to start.
     await clock.advance(3 * SWEEP_INTERVAL_MS);
     threads[1]!.free();
     expect([running(), [...threads[1]!.tasks]]).toEqual([[undefined, "late"], [2]]);
