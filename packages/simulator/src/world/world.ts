@@ -1,3 +1,4 @@
+import { MessageChannel } from "node:worker_threads";
 import { realTime, stepsDone } from "@d-engine/core";
 import { EventQueue, type ScheduledEvent } from "./event-queue.js";
 import { Trace } from "./trace.js";
@@ -103,8 +104,7 @@ export class World {
   run(untilMs: number, done: () => boolean = never): Promise<boolean> {
     this.#stopped = false;
     return new Promise((resolve, reject) => {
-      // Microtasks can be drained from a Node.js callback, but not from inside another microtask.
-      realTime.setImmediate(() => {
+      onFreshStack(() => {
         try {
           resolve(this.#runEvents(untilMs, done));
         } catch (error) {
@@ -130,6 +130,20 @@ export class World {
     }
     return true;
   }
+}
+
+/**
+ * Calls `callback` outside any microtask, so that it can drain them, and always on the same stack.
+ * Failed jobs store their stack traces, whose sizes affect a run. An immediate would not do: its stack
+ * has one more frame while any AsyncLocalStorage in the process is enabled.
+ */
+function onFreshStack(callback: () => void): void {
+  const { port1, port2 } = new MessageChannel();
+  port1.once("message", () => {
+    port1.close();
+    realTime.nextTick(callback);
+  });
+  port2.postMessage(undefined);
 }
 
 function never(): boolean {
