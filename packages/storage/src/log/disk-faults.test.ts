@@ -59,6 +59,27 @@ describe("a log on a failing disk", () => {
     },
   );
 
+  it.each([
+    { step: "rename", times: 3, failures: [] },
+    { step: "open", times: 3, failures: [] },
+    { step: "rename", times: 4, failures: [{ code: "STORAGE_IO_ERROR" }] },
+  ])(
+    "prepares a deleted segment again, up to three times ($step fails $times times)",
+    async ({ step, times, failures }) => {
+      const storage = new SimulatedStorage(1, tuning);
+      const session = await storage.open();
+      await settled();
+      const made = step === "open" ? ".log" : "";
+      storage.disk.fail(({ kind, path }) => kind === step && path.endsWith(made), "ENOENT", times);
+      for (let index = 1; index < 40; index++) {
+        session.write({ entries: commandEntries(index, index + 1) });
+        await storage.idle();
+      }
+      expect(session.failures).toMatchObject(failures);
+      expect([session.persistedTo === 39, session.room]).toEqual([failures.length === 0, []]);
+    },
+  );
+
   it("can retry a purge after a directory sync fails", async () => {
     const storage = new SimulatedStorage(1, tuning);
     const session = await storage.open();

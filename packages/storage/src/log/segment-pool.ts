@@ -1,6 +1,12 @@
 import { EngineError, type Timer } from "@d-engine/core";
 import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
-import { isNoSpace, isResourceShortage, naming, storageError } from "../storage-errors.js";
+import {
+  isMissing,
+  isNoSpace,
+  isResourceShortage,
+  naming,
+  storageError,
+} from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import type { HeldSegment } from "./segment.js";
 import { PREPARE_NAME, segmentName } from "./segment-name.js";
@@ -205,6 +211,7 @@ export class SegmentPool {
 
   async #prepareUntilDone(ordinal: number): Promise<void> {
     let delayMs = retryMinMs;
+    let deletions = 0;
     while (!this.#closed) {
       try {
         await this.#make(ordinal);
@@ -212,6 +219,13 @@ export class SegmentPool {
         // A larger batch arrived after the size was chosen.
         continue;
       } catch (error) {
+        // Another program has deleted the new file, which has no entries yet. If it is deleting the
+        // whole log, the next attempt reports that.
+        if (isMissing(error) && ++deletions <= deletionsMax) {
+          this.#named = undefined;
+          await this.#pause(retryMinMs);
+          continue;
+        }
         this.#isShortOfResources = isResourceShortage(error);
         if (!this.#isShortOfResources && !isNoSpace(error)) {
           this.#fail(storageError("preparing a segment in", this.#directory, error));
@@ -364,5 +378,7 @@ export class SegmentPool {
 
 /** A prepared segment that exceeds the size of a new one by more than this factor is replaced. */
 const oversizeFactor = 4;
+/** How often a segment is prepared again after its file was deleted. Then the log fails. */
+const deletionsMax = 3;
 const retryMinMs = 100;
 const retryMaxMs = 5_000;
