@@ -145,14 +145,15 @@ export class LeakCheck implements AsyncDisposable {
     };
     return new CalledProcess({
       script,
-      execArgs: ["--expose-gc"],
+      // A background thread would still be unmapping freed pages while the memory is measured.
+      execArgs: ["--expose-gc", "--single-threaded-gc"],
       env: { ...process.env, ...MEASURED_ENVIRONMENT },
       args: [name, JSON.stringify(config)],
     });
   }
 }
 
-/** Buffers come from pools, the allocator keeps some memory, and two pools have four threads each. */
+/** Buffers come from pools, the compilers keep some memory, and two pools have four threads each. */
 function outsideLimits(before: Usage, after: Usage): Limits<Usage> {
   const newThreads = Math.max(0, (after.threads ?? 0) - (before.threads ?? 0));
   const nativeBytes = (6 + 10 * newThreads) * MIB;

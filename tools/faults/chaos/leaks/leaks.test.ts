@@ -2,6 +2,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { hasGlibc } from "./allocator.js";
 import { leaksOf } from "./growth.js";
 import { LeakCheck } from "./leak-check.js";
 
@@ -17,7 +18,7 @@ describe("a host and its guests", { timeout: 300_000 }, () => {
   it("leave no buffers, native memory or descriptors behind", async () => {
     const growths = await check.measureOutside();
     expect(leaksOf(growths)).toEqual([]);
-    expect(growths).toHaveLength(process.platform === "linux" ? 12 : 3);
+    expect(growths).toHaveLength(hasGlibc() ? 12 : process.platform === "linux" ? 9 : 3);
   });
 
   it("leave no objects behind", async () => {

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { getHeapCodeStatistics, getHeapStatistics } from "node:v8";
+import { loadFreeBytesReader } from "./allocator.js";
 
 /** What a process holds after a full garbage collection. Only Linux reports the optional fields. */
 export interface Usage {
@@ -8,7 +9,7 @@ export interface Usage {
   readonly heapBytes: number;
   /** Buffers and other memory that JavaScript objects own outside the heap. */
   readonly bufferBytes: number;
-  /** All other anonymous memory: native allocations, and the heaps of other threads. */
+  /** All other anonymous memory in use: native allocations, and the heaps of other threads. Needs glibc. */
   readonly nativeBytes: number | undefined;
   /**
    * Open files and sockets, except one for each page file, because their number swings with each
@@ -20,8 +21,8 @@ export interface Usage {
 }
 
 /**
- * Makes glibc return freed memory at once. Otherwise it keeps the highest peak of each thread, which
- * looks like a leak while it rises, and then hides one.
+ * Makes glibc use one heap, and return large blocks and the top of that heap at once. The free space
+ * that remains is then resident, so it can be subtracted from the resident memory.
  */
 export const MEASURED_ENVIRONMENT = {
   MALLOC_ARENA_MAX: "1",
@@ -29,15 +30,18 @@ export const MEASURED_ENVIRONMENT = {
   MALLOC_TRIM_THRESHOLD_: "65536",
 };
 
+let freeBytes: (() => number) | undefined;
+
 /** Measures this process, which needs `--expose-gc`. */
 export async function readUsage(): Promise<Usage> {
+  freeBytes ??= await loadFreeBytesReader();
   // Buffers and weakly held objects are freed only after the collection that finds them.
   collect();
   await nextIteration();
   collect();
   const { heapUsed, external } = process.memoryUsage();
   const code = getHeapCodeStatistics();
-  const anonymous = anonymousBytes();
+  const anonymous = anonymousBytesInUse();
   const open = openDescriptors();
   const pageFiles = new Set(open?.filter((path) => path.endsWith(".pages")));
   return {
@@ -57,10 +61,10 @@ function collect(): void {
   gc();
 }
 
-function anonymousBytes(): number | undefined {
-  if (process.platform !== "linux") return undefined;
+function anonymousBytesInUse(): number | undefined {
+  if (freeBytes === undefined) return undefined;
   const kibibytes = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
-  return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
+  return kibibytes === undefined ? undefined : Number(kibibytes) * 1024 - freeBytes();
 }
 
 function openDescriptors(): string[] | undefined {
