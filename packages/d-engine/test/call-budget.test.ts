@@ -46,8 +46,10 @@ function ask<Result>(child: ChildProcess, command: string, argument?: unknown): 
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), "d-engine-"));
+  // Begin at a full minute, because near its end a worker also counts the waiting jobs.
+  const env = { ...process.env, DATE_BEHIND_MS: String(Date.now() % 60_000) };
   const start = () =>
-    fork(`${import.meta.dirname}/counted-worker.mjs`, [directory], { execArgv: [] });
+    fork(`${import.meta.dirname}/counted-worker.mjs`, [directory], { execArgv: [], env });
   host = start();
   await answerOf(host);
   guest = start();

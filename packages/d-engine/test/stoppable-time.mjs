@@ -1,8 +1,12 @@
 // Replaces this process's clocks and timers with ones that can be stopped. The engine captures them
-// when it loads, so import this module first.
+// when it loads, so import this module first. The date runs `DATE_BEHIND_MS` behind the real one.
 
 let isStopped = false;
 const stoppers = [];
+
+const realDateMs = Date.now;
+const behindMs = Number(process.env.DATE_BEHIND_MS);
+Date.now = () => realDateMs() - behindMs;
 
 for (const [owner, name] of [
   [performance, "now"],
