@@ -70,11 +70,19 @@ describe("a log on a failing disk", () => {
       const session = await storage.open();
       await settled();
       const made = step === "open" ? ".log" : "";
-      storage.disk.fail(({ kind, path }) => kind === step && path.endsWith(made), "ENOENT", times);
+      const deleted: string[] = [];
+      const deleteFile = ({ kind, path }: { kind: string; path: string }): boolean => {
+        if (kind !== step || !path.endsWith(made)) return false;
+        storage.disk.remove(path);
+        deleted.push(path);
+        return true;
+      };
+      storage.disk.fail(deleteFile, "ENOENT", times);
       for (let index = 1; index < 40; index++) {
         session.write({ entries: commandEntries(index, index + 1) });
         await storage.idle();
       }
+      expect(deleted).toHaveLength(times);
       expect(session.failures).toMatchObject(failures);
       expect([session.persistedTo === 39, session.room]).toEqual([failures.length === 0, []]);
     },

@@ -45,7 +45,7 @@ export class LeakCheck implements AsyncDisposable {
     await this.#round(kinds, 0.5);
   }
 
-  /** Call this before `measureHeap`, whose snapshots leave free memory in which a leak could hide. */
+  /** Call this before `measureHeap`, whose snapshots would disturb the measurement. */
   async measureOutside(kinds = KIND_NAMES, scale = 1): Promise<Growth[]> {
     const read = () => Promise.all(roles.map((role) => this.#processes[role].call("readUsage")));
     const before = await read();

@@ -29,7 +29,8 @@ const program = `
 
 it("ignores gaps in the native heap, and counts a leak that fills them", ({ skip }) => {
   skip(!hasGlibc(), "needs glibc 2.34 or later");
-  const output = execFileSync(process.execPath, ["--expose-gc", "--input-type=module"], {
+  const flags = ["--expose-gc", "--single-threaded-gc", "--input-type=module"];
+  const output = execFileSync(process.execPath, flags, {
     cwd: import.meta.dirname,
     env: { ...process.env, ...MEASURED_ENVIRONMENT },
     input: program,
