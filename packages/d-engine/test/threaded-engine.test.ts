@@ -128,6 +128,19 @@ describe("ThreadedEngine", () => {
     await engine.close();
   });
 
+  it("refuses a write that reaches the thread after the engine has closed", async () => {
+    const made = once(process, "worker");
+    const engine = await start("late");
+    const [worker] = (await made) as [Worker];
+    const client = engine.client();
+    // The engine learns of the exit only after this listener.
+    const late = new Promise((resolve) => {
+      worker.prependOnceListener("exit", () => resolve(codeOf(client.put("k", "1"))));
+    });
+    await engine.close();
+    expect(await late).toBe("CLOSED");
+  });
+
   it("rejects settings that cannot be cloned", async () => {
     const dataDir = (() => "data") as unknown as string;
     await expect(ThreadedEngine.start({ dataDir })).rejects.toMatchObject({

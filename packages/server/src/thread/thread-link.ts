@@ -59,6 +59,8 @@ export class ThreadLink {
   /** Bytes applied to the cache but not yet acknowledged to the engine. */
   #takenBytes = 0;
   #lastId = 0;
+  /** The last call that the node received before it stopped. */
+  #lastServedId = Number.POSITIVE_INFINITY;
   #bytes = 0;
   #ended: { readonly cause: Error | undefined } | undefined;
 
@@ -159,7 +161,7 @@ export class ThreadLink {
 
   /**
    * Handles the engine's exit; `cause` is set if it failed. Processes any final responses first.
-   * Writes still pending then fail with `OUTCOME_UNKNOWN`.
+   * A write that is still pending then fails with `OUTCOME_UNKNOWN` if the node may have received it.
    */
   end(cause: Error | undefined): void {
     if (this.#ended !== undefined) return;
@@ -172,7 +174,8 @@ export class ThreadLink {
     this.#cache?.end();
     this.#port.close();
     for (const [id, { isWrite }] of [...this.#calls]) {
-      this.#take(id)?.reject(isWrite ? this.#unknown() : this.#notServing());
+      const mayHaveEffect = isWrite && id <= this.#lastServedId;
+      this.#take(id)?.reject(mayHaveEffect ? this.#unknown() : this.#notServing());
     }
     this.#notifyStatus();
   }
@@ -196,6 +199,9 @@ export class ThreadLink {
         case "status":
           this.#status = message.status;
           this.#notifyStatus();
+          break;
+        case "stopped":
+          this.#lastServedId = message.lastId;
           break;
         default:
           assertNever(message);

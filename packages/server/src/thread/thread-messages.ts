@@ -117,4 +117,6 @@ export type EngineMessage =
   | { readonly kind: "failure"; readonly id: number; readonly error: SentError }
   /** Reports the revision reached by a watch that has no pending events. */
   | { readonly kind: "progress"; readonly watch: number; readonly revision: number }
-  | { readonly kind: "status"; readonly status: ThreadStatus };
+  | { readonly kind: "status"; readonly status: ThreadStatus }
+  /** The node has stopped, so no call after `lastId` can have an effect. */
+  | { readonly kind: "stopped"; readonly lastId: number };

@@ -52,6 +52,7 @@ export class ThreadServer {
   readonly #leaseMemory = newLeaseMemory();
   /** Whether the other thread has sent anything since the last progress report. */
   #isResponsive = true;
+  #lastId = 0;
 
   constructor(setup: ThreadServerSetup) {
     const { node, port, progressMs } = setup;
@@ -63,7 +64,10 @@ export class ThreadServer {
     leader.subscribe(sendStatus);
     node.membership.subscribe(sendStatus);
     this.#progress = realTime.setInterval(() => this.#reportProgress(), progressMs).unref();
-    void node.driver.closed.then(() => realTime.clearInterval(this.#progress));
+    void node.driver.closed.then(() => {
+      realTime.clearInterval(this.#progress);
+      this.#outbox.add({ kind: "stopped", lastId: this.#lastId });
+    });
     if (setup.localReads) this.#publishLease();
     port.on("message", (messages: readonly CallerMessage[]) => {
       this.#isResponsive = true;
@@ -103,6 +107,7 @@ export class ThreadServer {
   #receive(message: CallerMessage): void {
     switch (message.kind) {
       case "call":
+        this.#lastId = message.id;
         void this.#answer(message);
         break;
       case "cancel":
