@@ -130,6 +130,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       limits: limitsOf(given),
       hasBackups: started.backups !== undefined,
       readsRenewalFiles: started.directory !== undefined,
+      marksAlone: started.directory !== undefined,
     });
     const handOver = (): boolean => {
       if (this.#server !== undefined) return true;

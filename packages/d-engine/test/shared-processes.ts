@@ -12,6 +12,7 @@ export interface SharedLine {
   readonly wrote?: string;
   readonly leads?: boolean;
   readonly read?: string | null;
+  readonly blocks?: boolean;
   readonly closed?: boolean;
 }
 

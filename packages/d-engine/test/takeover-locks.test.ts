@@ -53,7 +53,7 @@ it("extends a guest's locks during a takeover only if no other node can end them
   expect({ starved, loading, listening, member }).toMatchObject({
     starved: { hasLock: true, waits: true },
     loading: { hasLock: true },
-    listening: { hasLock: false, waits: true },
+    listening: { hasLock: true, waits: true },
     member: { hasLock: false, waits: true },
   });
 });

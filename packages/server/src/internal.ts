@@ -21,10 +21,12 @@ export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage
 export {
   atExit,
   awaitHolderExit,
+  awaitHolderResponse,
   DIRECTORY_CHECK_MS,
   errnoOf,
   fitsSocket,
   HOST_SOCKET_NAME as localPortName,
+  hasHiddenContender,
   IDENTITY_NAME,
   isMissing,
   LOCK_NAME,
@@ -59,9 +61,11 @@ export { openGuestDirectory } from "./local/guest-directory.js";
 export { HostConnection } from "./local/host-connection.js";
 export { HostSocket } from "./local/host-socket.js";
 export { listSharers, type Sharer } from "./local/sharers.js";
+export { isMarkedAlone } from "./local/standby/alone-marker.js";
 export { DirectoryStandby } from "./local/standby/directory-standby.js";
 export { InProcessStandby } from "./local/standby/in-process-standby.js";
 export { followStartup } from "./local/startup-marker.js";
+export { isHolderSuspended, isSuspended } from "./local/suspended.js";
 export { sameHeapLimits } from "./memory-limits.js";
 export { callerLink } from "./node-client.js";
 export { recordedDamage } from "./observability/damage-reporter.js";

@@ -34,6 +34,7 @@ import { checkMemberJoin } from "./join/join-target.js";
 import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { hasOlderProcesses } from "./local/older-processes.js";
+import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
@@ -195,16 +196,19 @@ async function openKvNode(
     damageReporter: damageReporter(owned, hooks.logger),
     mayConvert: async () => !(await hasOlderProcesses(`${directory}/${LOCK_NAME}`, owned.system)),
   };
-  const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
+  const onNode = (node: KvNode): void =>
+    honorRenewalFiles(node, owned, hooks.reachedAt !== undefined);
   const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
   marker?.remove();
   if (started.node.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
   return { ...started, diskSpace, logCounters: storage.logCounters, directory: owned };
 }
 
-function honorRenewalFiles(node: KvNode, directory: OwnedDirectory): void {
+function honorRenewalFiles(node: KvNode, directory: OwnedDirectory, listens: boolean): void {
+  const lockDirectory = `${directory.path}/${LOCK_NAME}`;
+  markWhileAlone(node, listens, () => directory.resolve(aloneMarkerPath(lockDirectory)));
   const reader = new RenewalReader({
-    pathOf: (id) => directory.resolve(renewalPath(`${directory.path}/${LOCK_NAME}`, id)),
+    pathOf: (id) => directory.resolve(renewalPath(lockDirectory, id)),
     clock: nodeClock,
     exists: (id) => node.store.grantedLease(id) !== undefined,
   });

@@ -18,7 +18,12 @@ export { FileLink } from "./node/file-link.js";
 export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
 export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";
-export { awaitHolderExit, livingHolder } from "./node/lock-holder.js";
+export {
+  awaitHolderExit,
+  awaitHolderResponse,
+  hasHiddenContender,
+  livingHolder,
+} from "./node/lock-holder.js";
 export { removeSocketSync } from "./node/lock-pointer.js";
 export { type FileBytes, measureFiles } from "./node/measure-files.js";
 export { fillEmptyDataDirectory, openScratchPages } from "./node/open-file-storage.js";

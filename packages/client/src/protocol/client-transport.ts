@@ -77,6 +77,8 @@ export interface TransportCallOptions {
    * @defaultValue `timeoutMs`
    */
   readonly arrivalTimeoutMs?: number | undefined;
+  /** Returns a time at which the timeout of a sent call starts over. A transport may ignore it. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Ends the call with `aborted`. */
   readonly signal?: AbortSignal | undefined;
 }

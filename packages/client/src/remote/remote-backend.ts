@@ -44,8 +44,10 @@ export interface ClientPorts {
   readonly clusterId?: () => string | undefined;
   /** Overrides the limit on the client's open watches. */
   readonly watchesMax?: number;
-  /** Returns a time before which the default timeouts of streams do not begin to count. */
+  /** Returns a time before which the default timeouts of streams and sent calls do not count. */
   readonly pausedUntilMs?: (() => number) | undefined;
+  /** Called while a stream waits for a node, so that the owner can look for a pause. */
+  readonly onStalled?: (() => void) | undefined;
   /** Lets the client follow membership changes while idle. @defaultValue only while in use */
   readonly following?: FollowerPorts;
 }

@@ -18,6 +18,8 @@ export interface RemoteMembershipSetup {
   readonly timeoutMs: number;
   /** See `ClientPorts.pausedUntilMs`. */
   readonly pausedUntilMs?: (() => number) | undefined;
+  /** See `ClientPorts.onStalled`. */
+  readonly onStalled?: (() => void) | undefined;
   /** Called when the membership changes. */
   readonly onChange: () => void;
 }

@@ -11,6 +11,8 @@ export interface ReconnectPaceOptions {
   readonly timeoutMs: number;
   /** Returns a time before which the timeout does not begin to count. */
   readonly pausedUntilMs?: (() => number) | undefined;
+  /** See `ClientPorts.onStalled`. */
+  readonly onStalled?: (() => void) | undefined;
 }
 
 /** The backoff is reset if a stream lasted this long. */
@@ -88,6 +90,7 @@ export class ReconnectPace {
   /** Returns the delay before the next attempt, or `undefined` if the timeout has elapsed. */
   pauseMs(): number | undefined {
     if (this.#remainingMs <= 0) return undefined;
+    this.#options.onStalled?.();
     const ceilingMs = Math.min(
       RETRY_PAUSE_MAX_MS,
       RETRY_PAUSE_FIRST_MS * 2 ** Math.min(this.#failures, 16),

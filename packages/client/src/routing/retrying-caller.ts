@@ -33,6 +33,7 @@ interface FirstAttempt {
   readonly timeoutMs: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
+  readonly pausedUntilMs?: (() => number) | undefined;
 }
 
 export interface RetryingCallerOptions {
@@ -42,6 +43,8 @@ export interface RetryingCallerOptions {
   readonly random: Random;
   /** The default timeout for calls that set none. */
   readonly timeoutMs: number;
+  /** See `ClientPorts.pausedUntilMs`. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Calls beyond this limit are rejected with `RATE_LIMITED`. */
   readonly callsInFlightMax: number;
   /** Called with the current time and the route of each call. */
@@ -82,6 +85,8 @@ export class RetryingCaller {
     finish: (result: TransportResults[Method]) => T,
   ): Promise<T> {
     const signal = options?.signal;
+    const pausedUntilMs =
+      options?.timeoutMs === undefined ? this.#options.pausedUntilMs : undefined;
     let timeoutMs: number;
     let deadlineMs: number;
     let address: string;
@@ -94,7 +99,7 @@ export class RetryingCaller {
       this.#options.onCall?.(nowMs, operation.route);
       address = this.#options.cache.pick(operation.route);
       deadlineMs = nowMs + timeoutMs;
-      answer = this.#attempt(operation, address, timeoutMs, signal);
+      answer = this.#attempt(operation, address, timeoutMs, signal, pausedUntilMs);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -102,7 +107,7 @@ export class RetryingCaller {
     return answer.then(
       (first) => {
         if (first.kind === "failed") {
-          const asked = { address, timeoutMs, deadlineMs, signal };
+          const asked = { address, timeoutMs, deadlineMs, signal, pausedUntilMs };
           return this.#retry(operation, asked, first.failure).then(finish);
         }
         this.#served(operation.route);
@@ -157,7 +162,7 @@ export class RetryingCaller {
   /** Retries after a failed first attempt until the call succeeds or fails permanently. */
   async #retry<Method extends TransportMethod>(
     operation: Operation<Method>,
-    { address, timeoutMs, deadlineMs, signal }: FirstAttempt,
+    { address, timeoutMs, deadlineMs, signal, pausedUntilMs }: FirstAttempt,
     failure: TransportFailure,
   ): Promise<TransportResults[Method]> {
     const { cache, clock } = this.#options;
@@ -170,7 +175,8 @@ export class RetryingCaller {
         const asked = { attempt, timeoutMs, deadlineMs, signal, said: [...said.values()] };
         await this.#pauseAfter(operation.kind, failed, asked);
         const next = cache.pick(operation.route);
-        const answer = await this.#attempt(operation, next, deadlineMs - clock.nowMs(), signal);
+        const leftMs = deadlineMs - clock.nowMs();
+        const answer = await this.#attempt(operation, next, leftMs, signal, pausedUntilMs);
         if (answer.kind === "answered") {
           this.#served(operation.route);
           return answer.result;
@@ -216,6 +222,7 @@ export class RetryingCaller {
     address: string,
     remainingMs: number,
     signal: AbortSignal | undefined,
+    pausedUntilMs: (() => number) | undefined,
   ): Promise<TransportAnswer<Method>> {
     // A read reserves half of its timeout for retrying on another node, unless the response is
     // already arriving. A write cannot be resent, so it gets the full timeout.
@@ -224,7 +231,7 @@ export class RetryingCaller {
     const { transport } = this.#options;
     const bounds = spare
       ? { timeoutMs, arrivalTimeoutMs: remainingMs, signal }
-      : { timeoutMs, signal };
+      : { timeoutMs, signal, pausedUntilMs };
     const call = transport.call<Method>(address, operation.request, bounds);
     return abortable(call, signal);
   }

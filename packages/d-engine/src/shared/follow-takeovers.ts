@@ -1,6 +1,7 @@
 import { nodeClock } from "@d-engine/server";
 import { followStartup, isMissing, localPortName } from "@d-engine/server/internal";
 import type { HostElection } from "./host-election.js";
+import { HostProbe } from "./host-probe.js";
 import { findSuccessor } from "./successor.js";
 import { Takeover } from "./takeover.js";
 
@@ -21,12 +22,15 @@ export function followTakeovers(election: HostElection, isTimeStopped: () => boo
     return host.ended || host.isPresent;
   };
   const setup = { clock: nodeClock, logger, dataDir, isServed };
-  const takeover = new Takeover({ ...setup, findSuccessor: () => findSuccessor(directory) });
+  const left = new AbortController();
+  const probe = HostProbe.of(directory, left.signal);
+  const takeover = new Takeover({ ...setup, findSuccessor: () => findSuccessor(directory, probe) });
   let startup: AbortController | undefined;
   const onChange = (): void => {
     // Only the flag has changed, not the host.
     if (host.current?.isSilent) return;
     startup?.abort();
+    if (host.ended) left.abort();
     if (host.isPresent || host.ended) {
       takeover.end();
       return;

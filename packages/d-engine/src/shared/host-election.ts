@@ -20,6 +20,7 @@ import {
   type HolderExit,
   HostConnection,
   isNotListeningError,
+  isSuspended,
   notListeningError,
   storageError,
 } from "@d-engine/server/internal";
@@ -27,14 +28,15 @@ import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
 import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
+import { HostProbe } from "./host-probe.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
 import { NewHost } from "./new-host.js";
 import {
-  frozenMs,
-  hiddenHostError,
+  checkHiddenHost,
   isHostRemote,
   otherUserError,
+  type ReachOptions,
   reachHost,
 } from "./reach-host.js";
 import type { SharedConfig } from "./shared-engine.js";
@@ -213,6 +215,11 @@ export class HostElection implements SharedSurroundings {
   /** Returns the latest time at which a host was starting or busy. */
   readonly pausedUntilMs = (): number => this.standby?.pausedUntilMs ?? Number.NEGATIVE_INFINITY;
 
+  /** Set once this process has been served. */
+  get silentHost(): SilentHost | undefined {
+    return this.#silent;
+  }
+
   get hostState(): HostState {
     const successor = this.takeover?.successor;
     if (successor !== undefined) return { kind: "takingOver", successor };
@@ -238,8 +245,8 @@ export class HostElection implements SharedSurroundings {
 
   #connect(): HostConnection {
     if (this.#connection === undefined) {
-      const timeoutMs = this.#config.requestTimeoutMs ?? 5_000;
-      const client = this.link.client(timeoutMs, this.pausedUntilMs);
+      const timeoutMs = this.#timeoutMs;
+      const client = this.link.client(timeoutMs, this.pausedUntilMs, () => this.doubt());
       this.#connection = new HostConnection(client, timeoutMs, this.pausedUntilMs);
     }
     return this.#connection;
@@ -263,7 +270,6 @@ export class HostElection implements SharedSurroundings {
 
   doubt(): void {
     this.#silent?.doubt();
-    this.standby?.doubt();
     void this.takeover?.doubt();
   }
 
@@ -446,12 +452,8 @@ export class HostElection implements SharedSurroundings {
     this.#closing.signal.addEventListener("abort", end);
     if (this.isClosed) end();
     const exit = awaitHolderExit(directory.lockDirectory, visit.signal, directory.system);
-    // A process that has been served keeps waiting for a successor that is frozen.
-    const onFrozen = this.#hasServed ? (line: string) => this.logger.warn(line) : undefined;
-    const reached = reachHost(directory, dataDir, visit.signal, {
-      onFrozen,
-      newHost: this.#newHost,
-    }).then((holder) => {
+    const reaching = reachHost(directory, visit.signal, this.#newHost, this.#reachOptions);
+    const reached = reaching.then((holder) => {
       if (visit.signal.aborted) return;
       this.#connection?.client.prepare();
       this.#startServing(directory, holder);
@@ -487,10 +489,18 @@ export class HostElection implements SharedSurroundings {
       this.#hiddenSinceMs = nowMs;
       return;
     }
-    if (!this.#hasServed && nowMs - this.#hiddenSinceMs >= frozenMs) {
-      throw await hiddenHostError(directory, this.#config.dataDir);
-    }
+    await checkHiddenHost(directory, nowMs - this.#hiddenSinceMs, this.#reachOptions);
     await this.#pause(hiddenHostRetryMs);
+  }
+
+  get #reachOptions(): ReachOptions {
+    const { dataDir, isTemporary } = this.#config;
+    const patience = this.#hasServed ? "endless" : isTemporary ? "short" : "whileBlocked";
+    return { dataDir, patience, warn: (message) => this.logger.warn(message) };
+  }
+
+  get #timeoutMs(): number {
+    return this.#config.requestTimeoutMs ?? 5_000;
   }
 
   get #mayHost(): boolean {
@@ -504,16 +514,16 @@ export class HostElection implements SharedSurroundings {
     this.#lastError = undefined;
     this.#failedBinds = 0;
     this.#hiddenSinceMs = undefined;
-    if (!this.#hasServed) {
-      const [{ dataDir }, { signal }] = [this.#config, this.#closing];
-      this.#silent = new SilentHost({
-        host: this.host,
-        dataDir,
-        directory,
-        logger: this.logger,
-        signal,
-      });
-    }
+    this.#silent ??= new SilentHost({
+      host: this.host,
+      named: () => this.#lastHost,
+      dataDir: this.dataDir,
+      clock: this.#deps.clock,
+      probe: HostProbe.of(directory, this.#closing.signal),
+      isSuspended: (pid) => isSuspended(pid, directory.system),
+      timeoutMs: this.#timeoutMs,
+      logger: this.logger,
+    });
     this.#hasServed = true;
     this.#onServed?.();
     this.#connection?.client.retryNow();

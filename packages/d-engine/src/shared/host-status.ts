@@ -159,6 +159,7 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
     if (isClosed) throw closedError;
     if (engine !== undefined) return await engine.control(request, signal);
     const release = this.#useCaller();
+    const slow = nodeClock.setTimer(this.#timeoutMs / 3, () => this.#election.doubt());
     try {
       return await callHost(this.#caller!, request, { signal, timeoutMs: this.#timeoutMs });
     } catch (error) {
@@ -166,6 +167,7 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
         ? this.#election.explain(error)
         : error;
     } finally {
+      slow.cancel();
       release();
     }
   }

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { files } from "@d-engine/platform/internal";
 import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
-import { backupLogger, DirectoryStandby } from "@d-engine/server/internal";
+import { backupLogger, DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
 import { followTakeovers } from "./follow-takeovers.js";
 import { HostElection } from "./host-election.js";
 import { HostStatus, isAlone, isIsolated } from "./host-status.js";
@@ -92,16 +92,22 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   election.prepare();
   const { requestTimeoutMs = ENGINE_DEFAULTS.requestTimeoutMs } = config;
   const status = await HostStatus.open(election, requestTimeoutMs);
-  // If the node has peers, or can get any, they might end a lease while it has no process.
-  const cannotLoseLeases = (): boolean => isIsolated(status.current);
+  const { lockDirectory } = election.directory!;
+  // Peers might end a lease while the node is blocked or has no process.
+  const cannotLoseLeases = (): boolean =>
+    isIsolated(status.current) ||
+    (status.current.marksAlone === true && isMarkedAlone(lockDirectory));
   const takeover = followTakeovers(election, cannotLoseLeases);
   election.takeover = takeover;
+  const isHonored = (): boolean =>
+    status.current.readsRenewalFiles === true && isAlone(status.current);
   election.standby = new DirectoryStandby({
-    lockDirectory: election.directory!.lockDirectory,
-    isHonored: () => status.current.readsRenewalFiles === true && isAlone(status.current),
+    lockDirectory,
+    isHonored,
     isLoneHost: () => election.engine !== undefined && isIsolated(status.current),
-    takeover,
+    pauses: [takeover, election.silentHost!],
     renewsForTakeover: () => takeover.allowsRenewalFiles && cannotLoseLeases(),
+    renewsForHost: () => election.host.isPresent && isHonored() && cannotLoseLeases(),
   });
   return { election, status };
 }

@@ -1,37 +1,56 @@
+import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { thisPlatform } from "@d-engine/platform";
 import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
-import type { GuestDirectory } from "@d-engine/server/internal";
+import {
+  type GuestDirectory,
+  hasHiddenContender,
+  isHolderSuspended,
+} from "@d-engine/server/internal";
+import { HostProbe } from "./host-probe.js";
 import type { NewHost } from "./new-host.js";
 import { unresponsiveHostMessage } from "./silent-host.js";
 
-/** A host with no heartbeat for this long is considered suspended or blocked. */
-export const frozenMs = 10_000;
+/** A host that has not responded for this long is considered suspended or blocked. */
+const frozenMs = 10_000;
 /** How long to wait for a host that writes no holder record, such as version 0.1.0. */
 const unknownMs = 30_000;
 const askMs = 1_000;
 
-interface ReachOptions {
-  readonly onFrozen?: ((message: string) => void) | undefined;
-  readonly newHost?: NewHost;
+/** How long a process waits for a host that does not respond (rule: blocked-host). */
+export type Patience =
+  /** A command, whose user is waiting. */
+  | "short"
+  /** A start, which fails if the host is suspended, or blocked for too long. */
+  | "whileBlocked"
+  /** A process that has been served before. */
+  | "endless";
+
+export interface ReachOptions {
+  /** Names the directory in messages. */
+  readonly dataDir: string;
+  readonly patience: Patience;
+  readonly warn: (message: string) => void;
 }
 
 /**
- * Waits until the host responds, and returns its holder record, if any. `dataDir` is only for
- * messages. If the host is frozen or too old to accept guests, `onFrozen` is called once.
+ * Waits until the host responds, and returns its holder record, if any. Warns once if the host is
+ * frozen or too old to accept guests.
  *
- * @throws EngineError `DATA_DIR_LOCKED` in that case if there is no `onFrozen`
+ * @throws EngineError `DATA_DIR_LOCKED` if the patience ends
  */
 export async function reachHost(
   directory: GuestDirectory,
-  dataDir: string,
   signal: AbortSignal,
-  { onFrozen, newHost }: ReachOptions = {},
+  newHost: NewHost,
+  options: ReachOptions,
 ): Promise<LockHolder | undefined> {
   const { lockDirectory, system, link } = directory;
+  const { dataDir, patience, warn } = options;
   const client = link.client(askMs);
-  const sinceMs = system.clock.nowMs();
-  const forget = newHost?.onResponse(() => client.retryNow());
+  const probe = HostProbe.of(directory, signal);
+  const forget = newHost.onResponse(() => client.retryNow());
+  let explainedMs = system.clock.nowMs();
   try {
     for (let isReported = false; ; ) {
       const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
@@ -41,22 +60,34 @@ export async function reachHost(
       signal.throwIfAborted();
       const holder = await lockHolder(lockDirectory, system);
       if (hasAnswered) return holder;
-      // The first holder record that we read may belong to a dead host, whose successor is about to
-      // overwrite it.
-      const waitedMs = system.clock.nowMs() - sinceMs;
-      const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
-      if (silentMs < frozenMs || isReported) continue;
-      const message = holder
-        ? unresponsiveHostMessage(holder, dataDir)
-        : await oldHostMessage(directory, dataDir);
-      if (onFrozen === undefined) throw new EngineError("DATA_DIR_LOCKED", message);
-      onFrozen(message);
+      // A holder whose event loop runs is loading the store or closing, which may take any time.
+      const silentMs = probe.poll();
+      if (holder !== undefined || silentMs > 0) explainedMs = system.clock.nowMs();
+      const isOld = system.clock.nowMs() - explainedMs >= unknownMs;
+      if (!isOld && silentMs + askMs < frozenMs) continue;
+      if (isReported && patience === "endless") continue;
+      const message = isOld
+        ? await oldHostMessage(directory, dataDir)
+        : unresponsiveHostMessage(holder, dataDir);
+      const waits = !isOld && (await waitsForBlock(directory, holder, silentMs, patience));
+      if (!waits && patience !== "endless") throw new EngineError("DATA_DIR_LOCKED", message);
+      if (!isReported) warn(message);
       isReported = true;
     }
   } finally {
-    forget?.();
+    forget();
     await client.close();
   }
+}
+
+async function waitsForBlock(
+  directory: GuestDirectory,
+  holder: LockHolder | undefined,
+  silentMs: number,
+  patience: Patience,
+): Promise<boolean> {
+  if (patience === "short" || silentMs >= BLOCKED_MS_MAX) return false;
+  return !(await isHolderSuspended(directory, holder?.pid));
 }
 
 async function oldHostMessage(directory: GuestDirectory, dataDir: string): Promise<string> {
@@ -74,18 +105,28 @@ export async function isHostRemote({ lockDirectory, system }: GuestDirectory): P
   return (await askLockHolder(lockDirectory, system)) === undefined;
 }
 
-/** Builds the error for a locked directory whose holder accepts no connections. */
-export async function hiddenHostError(
-  { lockDirectory, system }: GuestDirectory,
-  dataDir: string,
-): Promise<EngineError> {
+/**
+ * Decides whether to keep waiting for a holder that has accepted no connection for `hiddenMs`. A process
+ * that blocks just after taking the kernel lock, or just before releasing it, has no socket.
+ *
+ * @throws EngineError `DATA_DIR_LOCKED` if the patience ends
+ */
+export async function checkHiddenHost(
+  directory: GuestDirectory,
+  hiddenMs: number,
+  { dataDir, patience }: ReachOptions,
+): Promise<void> {
+  if (patience === "endless" || hiddenMs < frozenMs) return;
+  const { lockDirectory, system } = directory;
+  const mayBeBlocked = !(await hasHiddenContender(lockDirectory, system));
+  if (mayBeBlocked && (await waitsForBlock(directory, undefined, hiddenMs, patience))) return;
   const holder = await lockHolder(lockDirectory, system);
   const message =
     holder === undefined
       ? `another process has locked ${dataDir} and is not responding: ` +
         `${thisPlatform().lockedAdvice(dataDir)}; deleting lock files does not release the lock`
       : unresponsiveHostMessage(holder, dataDir);
-  return new EngineError("DATA_DIR_LOCKED", message);
+  throw new EngineError("DATA_DIR_LOCKED", message);
 }
 
 /** Builds the error for a host whose socket this user has no permission to connect to. */

@@ -2,6 +2,7 @@ import type { EngineClient, LeaderInfo, MembershipSnapshot } from "@d-engine/cli
 import { type AbstractKvClient, Changes, RecipeScope, traced } from "@d-engine/client/internal";
 import type { EngineError } from "@d-engine/core";
 import { ENGINE_DEFAULTS, guardedLogger, type NodeState, nodeClock } from "@d-engine/server";
+import { acrossTakeover } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
 import type { DirectoryAccess } from "../engine-handle.js";
@@ -86,9 +87,9 @@ export class SharedEngine extends EngineProxy implements Engine {
    * @param settings The settings, if `config` is a path or a URL. Names that end in `Ms` take
    *   milliseconds.
    * @throws EngineError `INVALID_REQUEST` if a setting is invalid; `DATA_DIR_LOCKED` if the host
-   *   does not respond or is on another machine; `STORAGE_PERMISSION_DENIED` if the host runs as
-   *   another user. A process that becomes the host can also get the errors of
-   *   `EmbeddedEngine.start`, such as `DATA_CORRUPTION` and `DISK_FULL`.
+   *   is suspended, stays blocked for ten minutes or is on another machine;
+   *   `STORAGE_PERMISSION_DENIED` if the host runs as another user. A process that becomes the host
+   *   can also get the errors of `EmbeddedEngine.start`, such as `DATA_CORRUPTION` and `DISK_FULL`.
    */
   static async start(
     config: StartArgument<SharedConfig>,
@@ -149,7 +150,8 @@ export class SharedEngine extends EngineProxy implements Engine {
    * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    */
   override waitReady(options?: WaitReadyOptions): Promise<LeaderInfo> {
-    return this.#election.engine?.waitReady(options) ?? super.waitReady(options);
+    const wait = () => this.#election.engine?.waitReady(options) ?? super.waitReady(options);
+    return acrossTakeover(wait, options, this.#election.pausedUntilMs);
   }
 
   /**

@@ -1,84 +1,86 @@
-import { type Logger, sleep } from "@d-engine/core";
+import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
+import { type Clock, type Logger, sleep } from "@d-engine/core";
 import { thisPlatform } from "@d-engine/platform";
-import { type LockHolder, lockHolder } from "@d-engine/server";
-import type { GuestDirectory } from "@d-engine/server/internal";
-import { nameOf } from "./host-errors.js";
+import { type NamedProcess, nameOf } from "./host-errors.js";
+import type { HostProbe } from "./host-probe.js";
 import type { HostInfo, HostSource } from "./host-source.js";
 
 export interface SilentHostSetup {
   readonly host: HostSource;
+  /** Names the current host in messages. */
+  readonly named: () => NamedProcess | undefined;
   readonly dataDir: string;
-  readonly directory: GuestDirectory;
-  readonly logger: Logger;
-  /** Aborts when this process leaves the directory. */
-  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  readonly probe: HostProbe;
+  readonly isSuspended: (pid: number) => Promise<boolean>;
+  /** The default timeout of calls. */
+  readonly timeoutMs: number;
+  readonly logger: Pick<Logger, "info" | "warn">;
 }
 
-/** Twice the host's heartbeat interval. */
-const silentMs = 4_000;
-/** By the wall clock, a timer can fire a little early, which would look like a new heartbeat. */
-const marginMs = 50;
-const askMs = 1_000;
+const pollMs = 250;
+/** A host is reported after this many polls without a response. A block of this process is one poll. */
+const silentPolls = 8;
 
 /**
- * Detects and reports a host process that is suspended or blocked while other processes wait for
- * it. The host keeps the lock in that state (rule: live-host-keeps-lock), so an operator must step
- * in. No checks run until a call is slow.
+ * Measures the time in which the host is alive but blocked, which default timeouts do not count (rule:
+ * blocked-host). Also reports such a host, and one that is suspended, because neither gives up the lock
+ * (rule: live-host-keeps-lock). No checks run until a call is slow.
  */
 export class SilentHost {
+  /** The total duration of all pauses so far. */
+  pausedMs = 0;
+  /** The latest time at which the host was found blocked. */
+  pausedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #setup: SilentHostSetup;
-  #isChecking = false;
+  #isObserving = false;
+  #observeUntilMs = 0;
 
   constructor(setup: SilentHostSetup) {
     this.#setup = setup;
   }
 
-  /** Starts a check of the host because a call has been waiting for a long time. */
+  /** Observes the host until a call that is slow now would have timed out. */
   doubt(): void {
-    const { current } = this.#setup.host;
-    if (current === undefined || current.isSelf || this.#isChecking) return;
-    this.#isChecking = true;
-    this.#check(current)
-      // Ignore errors such as an unreadable directory; the waiting call reports its own failure.
-      .catch(() => undefined)
-      .finally(() => {
-        this.#isChecking = false;
-      });
+    const { host, clock, timeoutMs } = this.#setup;
+    this.#observeUntilMs = clock.nowMs() + timeoutMs;
+    if (!this.#isObserving && host.current?.isSelf === false) void this.#observe();
   }
 
-  async #check(info: HostInfo): Promise<void> {
-    const { host, logger, dataDir } = this.#setup;
-    const { lockDirectory, system } = this.#setup.directory;
-    let holder = await lockHolder(lockDirectory, system);
-    if (holder !== undefined && holder.silentMs < silentMs) {
-      await sleep(system.clock, silentMs - holder.silentMs + marginMs, { ref: false });
-      holder = await lockHolder(lockDirectory, system);
+  async #observe(): Promise<void> {
+    const { host, clock, probe, isSuspended, timeoutMs } = this.#setup;
+    this.#isObserving = true;
+    let polls = 0;
+    let lastMs = clock.nowMs();
+    while (host.current?.isSelf === false) {
+      const { current } = host;
+      const silentMs = probe.poll();
+      const nowMs = clock.nowMs();
+      polls = silentMs > 0 ? polls + 1 : 0;
+      this.#report(current, polls >= silentPolls);
+      if (silentMs > 0) {
+        this.#observeUntilMs = nowMs + timeoutMs;
+        if (silentMs < BLOCKED_MS_MAX && !(await isSuspended(current.pid))) {
+          this.pausedMs += nowMs - lastMs;
+          this.pausedUntilMs = nowMs;
+        }
+      } else if (nowMs >= this.#observeUntilMs) break;
+      lastMs = nowMs;
+      await sleep(clock, Math.min(pollMs, timeoutMs / 4), { ref: false });
     }
-    if (host.current !== info || holder?.pid !== info.pid || holder.silentMs < silentMs) return;
-    logger.warn(unresponsiveHostMessage(holder, dataDir));
-    const silent = { ...info, isSilent: true };
-    host.become(silent);
-    await this.#untilAnswered(() => host.current === silent);
-    if (host.current !== silent) return;
-    logger.info(`process ${info.pid} is responding again`);
-    host.become(info);
+    this.#isObserving = false;
   }
 
-  async #untilAnswered(isThere: () => boolean): Promise<void> {
-    const { directory, signal } = this.#setup;
-    const client = directory.link.client(askMs);
-    try {
-      while (isThere() && !signal.aborted) {
-        const asked = client.refresh({ timeoutMs: askMs, signal });
-        if (await asked.then(() => true).catch(() => false)) return;
-      }
-    } finally {
-      await client.close();
-    }
+  #report({ isSilent: wasSilent = false, ...info }: HostInfo, isSilent: boolean): void {
+    const { host, named, logger, dataDir } = this.#setup;
+    if (isSilent === wasSilent) return;
+    if (isSilent) logger.warn(unresponsiveHostMessage(named(), dataDir));
+    else logger.info(`process ${info.pid} is responding again`);
+    host.become(isSilent ? { ...info, isSilent } : info);
   }
 }
 
 /** Builds the message that reports an unresponsive host and says how to fix it. */
-export function unresponsiveHostMessage(holder: LockHolder, dataDir: string): string {
+export function unresponsiveHostMessage(holder: NamedProcess | undefined, dataDir: string): string {
   return `${nameOf(holder)} has ${dataDir} open but is not responding: ${thisPlatform().stalledAdvice}`;
 }

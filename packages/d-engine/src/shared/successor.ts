@@ -1,5 +1,11 @@
 import { processOf } from "@d-engine/coordination/internal";
-import { type GuestDirectory, listSharers, livingHolder } from "@d-engine/server/internal";
+import {
+  type GuestDirectory,
+  isSuspended,
+  listSharers,
+  livingHolder,
+} from "@d-engine/server/internal";
+import type { HostProbe } from "./host-probe.js";
 
 /** A living process that is becoming the host. */
 export interface Successor {
@@ -7,8 +13,9 @@ export interface Successor {
   readonly program: string;
   /** When it locked the directory, if it has. Together with `pid`, this identifies an attempt. */
   readonly sinceMs?: number;
-  /** Time since its last heartbeat. It has none until it has locked the directory. */
+  /** For how long it has not responded. It cannot be asked until it has locked the directory. */
   readonly silentMs: number;
+  readonly isSuspended: boolean;
   readonly readsRenewalFiles: boolean;
 }
 
@@ -25,14 +32,25 @@ export async function awaitsListener({ lockDirectory, system }: GuestDirectory):
 }
 
 /** Returns the process that has locked the directory, or else one that has promised to try. */
-export async function findSuccessor({
-  lockDirectory,
-  system,
-}: GuestDirectory): Promise<Successor | undefined> {
+export async function findSuccessor(
+  { lockDirectory, system }: GuestDirectory,
+  probe?: HostProbe,
+): Promise<Successor | undefined> {
   const holder = await livingHolder(lockDirectory, system);
-  if (holder !== undefined) return holder;
+  if (holder !== undefined)
+    return {
+      ...holder,
+      silentMs: probe?.poll() ?? 0,
+      isSuspended: await isSuspended(holder.pid, system),
+    };
   const [candidate] = await listSharers(lockDirectory, system, 1, (one) => one.isCandidate);
   const process = processOf(candidate?.label ?? "");
-  const silentMs = Number.POSITIVE_INFINITY;
-  return process && { pid: process.pid, program: process.name, silentMs, readsRenewalFiles: true };
+  if (process === undefined) return undefined;
+  return {
+    pid: process.pid,
+    program: process.name,
+    silentMs: Number.POSITIVE_INFINITY,
+    isSuspended: await isSuspended(process.pid, system),
+    readsRenewalFiles: true,
+  };
 }

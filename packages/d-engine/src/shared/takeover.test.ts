@@ -3,7 +3,13 @@ import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js"
 import type { Successor } from "./successor.js";
 import { Takeover } from "./takeover.js";
 
-const candidate = { pid: 7, program: "app", silentMs: Infinity, readsRenewalFiles: true };
+const candidate = {
+  pid: 7,
+  program: "app",
+  silentMs: Infinity,
+  isSuspended: false,
+  readsRenewalFiles: true,
+};
 const holder = { ...candidate, sinceMs: 1, silentMs: 0 };
 
 function begun(successor: Successor | Error | undefined) {
@@ -30,12 +36,12 @@ function begun(successor: Successor | Error | undefined) {
 }
 
 describe("Takeover", () => {
-  it("waits for as long as the successor sends heartbeats, and warns once", async () => {
+  it("waits for as long as the successor responds, and warns once", async () => {
     const { takeover, world, isWaitingAfter } = begun(holder);
-    expect(await isWaitingAfter(300_000)).toBe(true);
+    expect(await isWaitingAfter(700_000)).toBe(true);
     takeover.end();
     const { checks } = world;
-    expect([await isWaitingAfter(5_000), takeover.pausedMs]).toEqual([false, 300_000]);
+    expect([await isWaitingAfter(5_000), takeover.pausedMs]).toEqual([false, 700_000]);
     expect(world.checks).toBe(checks);
     expect(world.warnings).toEqual([expect.stringMatching(/^process 7 \(app\) is slow .*data/)]);
   });
@@ -57,12 +63,21 @@ describe("Takeover", () => {
     expect(await isWaitingAfter(2_000)).toBe(true);
   });
 
-  it("stops waiting after a minute without progress, and resumes with progress", async () => {
-    const { takeover, isWaitingAfter } = begun(candidate);
-    expect([await isWaitingAfter(59_000), await isWaitingAfter(3_000)]).toEqual([true, false]);
-    takeover.progressed();
-    expect(await isWaitingAfter(2_000)).toBe(true);
-  });
+  it.each([
+    { isSuspended: false, limitMs: 600_000 },
+    { isSuspended: true, limitMs: 60_000 },
+  ])(
+    "stops waiting after $limitMs ms without progress, and resumes with progress",
+    async ({ isSuspended, limitMs }) => {
+      const { takeover, isWaitingAfter } = begun({ ...candidate, isSuspended });
+      expect([await isWaitingAfter(limitMs - 1_000), await isWaitingAfter(3_000)]).toEqual([
+        true,
+        false,
+      ]);
+      takeover.progressed();
+      expect(await isWaitingAfter(2_000)).toBe(true);
+    },
+  );
 
   it("stops waiting for processes that keep failing to start", async () => {
     const { world, isWaitingAfter } = begun(undefined);

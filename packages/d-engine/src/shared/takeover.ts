@@ -1,3 +1,4 @@
+import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
 import { type Clock, type Logger, sleep } from "@d-engine/core";
 import { nameOf } from "./host-errors.js";
 import type { Successor } from "./successor.js";
@@ -15,8 +16,8 @@ export interface TakeoverSetup {
 const firstCheckMs = 200;
 const checkMs = 1_000;
 const warnAfterMs = 5_000;
-/** Calls stop waiting for a successor that has shown no sign of progress for this long. */
-const successorSilenceMsMax = 60_000;
+/** Calls stop waiting for a suspended successor that has shown no sign of progress for this long. */
+const suspendedMsMax = 60_000;
 /** Calls stop waiting once the directory has been locked more often than this without a result. */
 const takeoverAttemptsMax = 3;
 
@@ -79,7 +80,7 @@ export class Takeover {
     this.#resume();
   }
 
-  /** Reports progress of a successor that may be too busy to send its heartbeat. */
+  /** Reports progress of a successor that may be too busy to respond. */
   progressed(): void {
     this.#progressMs = this.#nowMs();
   }
@@ -129,7 +130,7 @@ export class Takeover {
   get #isWorthWaiting(): boolean {
     if (this.#successor === undefined || this.#attempts > takeoverAttemptsMax) return false;
     const silentMs = Math.min(this.#successor.silentMs, this.#nowMs() - this.#progressMs);
-    return silentMs < successorSilenceMsMax;
+    return silentMs < (this.#successor.isSuspended ? suspendedMsMax : BLOCKED_MS_MAX);
   }
 
   #resume(): void {

@@ -91,6 +91,8 @@ export interface EngineStatus {
   readonly hasBackups?: boolean;
   /** Whether the host reads renewal files (rule: standby-renewals). Older hosts omit it. */
   readonly readsRenewalFiles?: boolean;
+  /** Whether the host keeps `lock/alone` up to date. Older hosts omit it. */
+  readonly marksAlone?: boolean;
 }
 
 /** Returns the options object at the end of `args`, if there is one. */

@@ -21,8 +21,11 @@ const int32Max = 2 ** 31 - 1;
 export interface GuestLink {
   /** `unix:PATH`, valid while the link is open. */
   readonly endpoint: string;
-  /** The default timeout of streams starts over after the time that `pausedUntilMs` returns. */
-  client(timeoutMs: number, pausedUntilMs?: () => number): RemoteClient;
+  /**
+   * The default timeout of streams and of sent calls starts over after the time that `pausedUntilMs`
+   * returns. `onStalled` is called while a stream waits for the host.
+   */
+  client(timeoutMs: number, pausedUntilMs?: () => number, onStalled?: () => void): RemoteClient;
   admin(): ClusterAdmin;
   /** Opens a connection for control requests. The caller must close it. @internal */
   controlCaller?(): AdminCaller;
@@ -62,7 +65,7 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
       const resolved = resolveConnectOptions([endpoint]);
       return new AdminCaller(resolved, portsOf(resolved));
     },
-    client: (timeoutMs, pausedUntilMs) => {
+    client: (timeoutMs, pausedUntilMs, onStalled) => {
       // `HostConnection` and the node limit the calls, watches and responses, as in the host itself.
       const options = { timeoutMs, callsInFlightMax: 1_000_000, answerBytesMax: int32Max };
       const resolved = resolveConnectOptions([endpoint], options);
@@ -73,6 +76,7 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
         ...ports,
         transport,
         pausedUntilMs,
+        onStalled,
         watchesMax: Number.POSITIVE_INFINITY,
       };
       return connectLazilyOver(surroundings, [endpoint], options);

@@ -25,7 +25,7 @@ export class HostConnection {
   readonly client: RemoteClient;
   readonly backend: Backend;
   readonly timeoutMs: number;
-  readonly slowCalls = new SlowCalls(nodeClock);
+  readonly slowCalls: SlowCalls;
   readonly holds = new ProcessHolds();
   /** Called with each session that must end with this process. */
   onSession: ((session: ClientSession) => void) | undefined;
@@ -47,6 +47,7 @@ export class HostConnection {
     this.client = client;
     this.backend = BackendClient.backendOf(client);
     this.timeoutMs = timeoutMs;
+    this.slowCalls = new SlowCalls(nodeClock, timeoutMs);
     this.#pausedUntilMs = pausedUntilMs;
     this.#writes = new CallQueue(inFlightMax.writes, timeoutMs, pausedUntilMs);
     this.#reads = new CallQueue(inFlightMax.reads, timeoutMs, pausedUntilMs);

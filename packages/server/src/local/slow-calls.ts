@@ -7,20 +7,22 @@ export interface CallGroup {
   pending: number;
 }
 
-const slowMs = 2_000;
+const slowMsMax = 2_000;
 /** Calls that begin within this time share a timer, because one for each would cost too much. */
 const groupMs = 100;
 /** A timer that is this late shows that this process was blocked. */
 const lateMs = 1_000;
 
-/** Notices calls that have been waiting for about two seconds. */
+/** Notices calls that have been waiting for about two seconds, or 40 % of a shorter timeout. */
 export class SlowCalls {
   /** How often calls were slow because this process was blocked. */
   blocks = 0;
   readonly #clock: Clock;
+  readonly #slowMs: number;
   #current: CallGroup | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timeoutMs = Number.POSITIVE_INFINITY) {
+    this.#slowMs = Math.min(slowMsMax, timeoutMs * 0.4);
     this.#clock = clock;
   }
 
@@ -49,9 +51,9 @@ export class SlowCalls {
   }
 
   #newGroup(sinceMs: number, onSlow: () => void): CallGroup {
-    const timer = this.#clock.setTimer(slowMs, () => {
+    const timer = this.#clock.setTimer(this.#slowMs, () => {
       if (group.pending === 0) return;
-      if (this.#clock.nowMs() - sinceMs > slowMs + lateMs) this.blocks += 1;
+      if (this.#clock.nowMs() - sinceMs > this.#slowMs + lateMs) this.blocks += 1;
       onSlow();
     });
     const group = { sinceMs, timer, pending: 0 };

@@ -123,13 +123,7 @@ export async function awaitHolderExit(
   system: LocalSystem = localSystem,
 ): Promise<HolderExit> {
   signal.throwIfAborted();
-  const exits = await forEachContender(lockDirectory, system, async (socket) => {
-    for (;;) {
-      const exit = await talkTo(socket, system, (connection) => awaitClose(connection, signal));
-      if (exit !== undefined || signal.aborted) return exit;
-      await sleep(system.clock, reconnectMs, { ref: false });
-    }
-  });
+  const exits = await listenUntil("close", lockDirectory, signal, system);
   signal.throwIfAborted();
   const first = (kind: HolderExit["kind"]) => exits.find((exit) => exit?.kind === kind);
   return first("lost") ?? first("damaged") ?? first("left") ?? { kind: "absent" };
@@ -144,6 +138,45 @@ export async function lockFreed(
   await awaitHolderExit(lockDirectory, signal, system);
 }
 
+/**
+ * Resolves when the event loop of the lock's holder has run, when the holder is gone, or when `signal`
+ * aborts. Does not keep the process alive.
+ */
+export async function awaitHolderResponse(
+  lockDirectory: string,
+  signal: AbortSignal,
+  system: LocalSystem,
+): Promise<void> {
+  await listenUntil("data", lockDirectory, signal, system);
+}
+
+/** Whether a lock socket is unreachable although its owner may be running, as in another container. */
+export async function hasHiddenContender(
+  lockDirectory: string,
+  system: LocalSystem,
+): Promise<boolean> {
+  const names = await listContenders(lockDirectory, system);
+  const states = names.map((name) => probeSocket(`${lockDirectory}/${name}`, system));
+  return (await Promise.all(states)).includes("unreachable");
+}
+
+type LastEvent = "data" | "close";
+
+function listenUntil(
+  last: LastEvent,
+  lockDirectory: string,
+  signal: AbortSignal,
+  system: LocalSystem,
+): Promise<readonly (HolderExit | undefined)[]> {
+  return forEachContender(lockDirectory, system, async (path) => {
+    for (;;) {
+      const exit = await talkTo(path, system, (socket) => awaitEvent(socket, last, signal));
+      if (exit !== undefined || signal.aborted) return exit;
+      await sleep(system.clock, reconnectMs, { ref: false });
+    }
+  });
+}
+
 const reconnectMs = 50;
 const receivedCharsMax = 16_384;
 
@@ -151,7 +184,11 @@ const receivedCharsMax = 16_384;
  * Returns `undefined` if the socket closes without a response, as when either side is out of
  * descriptors.
  */
-function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | undefined> {
+function awaitEvent(
+  socket: Socket,
+  last: LastEvent,
+  signal: AbortSignal,
+): Promise<HolderExit | undefined> {
   socket.unref();
   socket.setEncoding("utf8");
   return new Promise((resolve, reject) => {
@@ -167,6 +204,7 @@ function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | u
     signal.addEventListener("abort", abort);
     socket.on("data", (text: string) => {
       if (said.length < receivedCharsMax) said += text;
+      if (last === "data") end();
     });
     socket.on("error", end);
     socket.on("close", () => end());

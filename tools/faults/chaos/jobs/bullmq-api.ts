@@ -34,7 +34,6 @@ export function bullmqApi({ plan, client, load, onError }: ApiSetup): JobApi {
       const options = { connection, concurrency, maxStalledCount: 100 };
       const worker = new Worker("work", processor, options).on("error", onError);
       return {
-        isRegistered: () => worker.waitUntilReady().then(() => true),
         close: () => worker.close(),
       };
     },

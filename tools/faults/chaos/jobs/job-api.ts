@@ -30,8 +30,6 @@ export interface ApiSetup {
 }
 
 export interface ApiWorker {
-  /** Whether the worker has its lease, and may claim jobs. */
-  isRegistered(): Promise<boolean>;
   close(): Promise<void>;
 }
 

@@ -45,7 +45,7 @@ function settingsOfRound(): Partial<Engines.SharedConfig> {
   return storeBytesMax ? { storeBytesMax } : wholeHistory;
 }
 
-/** Tries again while the host is blocked, or while there is none and this process may not host. */
+/** Tries again while the host is suspended, or while there is none and this process may not host. */
 async function startEngine(): Promise<Engines.SharedEngine> {
   const { SharedEngine } = load("d-engine") as typeof Engines;
   const settings = { mayHost, ...settingsOfRound() };

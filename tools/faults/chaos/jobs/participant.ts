@@ -47,10 +47,6 @@ export class Participant {
     this.#worker = this.#api.work(slots, (attempt) => this.#handle(attempt));
   }
 
-  async hasWorker(): Promise<boolean> {
-    return (await this.#worker?.isRegistered()) ?? false;
-  }
-
   releaseCues(names: readonly string[]): void {
     for (const name of names) this.#releasedCues.add(name);
   }

@@ -34,13 +34,7 @@ export function queueApi({ plan, client, load, onError }: ApiSetup): JobApi {
         ({ id, data, attempt }) => handler({ id, data, attempt, claim: attempt }),
         { concurrency, onError },
       );
-      return {
-        async isRegistered() {
-          const workers = (await jobs.status())?.workers ?? [];
-          return workers.some((one) => one.process?.pid === process.pid);
-        },
-        close: () => worker.close(),
-      };
+      return { close: () => worker.close() };
     },
     async get(id) {
       const job = await jobs.get(id);

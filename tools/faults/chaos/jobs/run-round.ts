@@ -83,7 +83,6 @@ class RoundRun implements AsyncDisposable {
     for (const fault of faults) {
       const cue = await this.#control.until(() => this.#runningCue());
       await this.#startWorkers(notStarted.splice(0));
-      if (fault.kind === "block" && fault.target === "host") await this.#awaitHostWorker(fault);
       if (fault.kind === "kill" || fault.kind === "block")
         inFlight.push(this.#control.inBackground(this.#add(fault.wave)));
       await sleep(fault.leadMs);
@@ -101,12 +100,6 @@ class RoundRun implements AsyncDisposable {
     await Promise.all(
       indexes.map((at) => this.#crew.workers[at]!.call("work", this.#plan.slots[at]!)),
     );
-  }
-
-  /** Guests wait for a blocked host only once its worker has a lease (rule: standby-renewals). */
-  async #awaitHostWorker(fault: Fault): Promise<void> {
-    const host = this.#crew.workers[await this.#control.until(() => this.#findTarget(fault))]!;
-    await this.#control.until(async () => (await host.call("hasWorker")) || undefined);
   }
 
   async #add({ jobs, from, isBulk }: Wave): Promise<void> {

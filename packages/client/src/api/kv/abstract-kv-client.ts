@@ -244,7 +244,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     await this.execute({ kind: "compact", revision }, options);
   }
 
-  async grantLease(ttlMs: number, options?: GrantOptions): Promise<Lease> {
+  grantLease(ttlMs: number, options?: GrantOptions): Promise<Lease> {
+    return this.#grant(ttlMs, options);
+  }
+
+  async #grant(ttlMs: number, options: GrantOptions | undefined): Promise<Lease> {
     checkGrantLease(options);
     const { id = 0, keepAlive = true, ...bounds } = options ?? {};
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1) {
@@ -258,12 +262,22 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     const { clock } = this;
     const sentMs = LeaseTime.of(clock).nowMs();
     const command = { kind: "leaseGrant", id, ttlMs, session: false } as const;
+    const pausedMs = this.standby?.pausedMs;
     const { detail } = await this.execute(command, bounds);
     if (detail?.kind !== "lease") {
       throw new EngineError("INVALID_RESPONSE", "lease grant response has no lease", {
         outcome: "unknown",
       });
     }
+    // The wait for the host has used up most of this lease. It has no keys, so it can just expire.
+    const isSpent = LeaseTime.of(clock).nowMs() - sentMs > detail.ttlMs / 2;
+    if (
+      isSpent &&
+      id === 0 &&
+      bounds.timeoutMs === undefined &&
+      this.standby?.pausedMs !== pausedMs
+    )
+      return await this.#grant(ttlMs, options);
     let forgetEngine: (() => void) | undefined;
     const lease = new Lease({
       port: this,

@@ -21,6 +21,8 @@ export interface WatchStreamSetup {
   readonly timeoutMs: number;
   /** See `ClientPorts.pausedUntilMs`. */
   readonly pausedUntilMs?: (() => number) | undefined;
+  /** See `ClientPorts.onStalled`. */
+  readonly onStalled?: (() => void) | undefined;
   /** Called after a watch is removed from this stream because the node has no capacity for it. */
   readonly onRefused: (watch: RemoteWatch, error: EngineError, address: string) => void;
   /** See `TransportStreamOptions.revisionNow`. */
@@ -73,7 +75,10 @@ export class WatchStream {
       onQuiet: () => this.#askForProgress(),
       onSilent: () => this.#stream?.cancel(),
       onIdle: () => undefined,
-      onTick: setup.onTick,
+      onTick: () => {
+        setup.onTick?.();
+        if (setup.onStalled && this.#nextExpiryMs !== Number.POSITIVE_INFINITY) setup.onStalled();
+      },
     });
   }
 

@@ -37,6 +37,8 @@ const trustedMs = 2_000;
 const burstMs = 1;
 /** Calls stay queued, and can still be refused, while the socket holds this many bytes. */
 const bufferedFrameBytesMax = 1024 * 1024;
+/** A retry may have had little time left, and a pause is confirmed only a few times a second. */
+const restartMsMin = 1_000;
 const idMax = 2 ** 30;
 
 const settled = Promise.resolve();
@@ -63,6 +65,7 @@ export class FrameConnection {
   #calledMs = 0;
   #heardMs = 0;
   #wroteMs = 0;
+  #endMs = Number.POSITIVE_INFINITY;
 
   constructor(setup: FrameConnectionSetup) {
     this.#setup = setup;
@@ -102,6 +105,7 @@ export class FrameConnection {
 
   /** Lets the current calls time out at `deadlineMs` at the latest. */
   endCallsBy(deadlineMs: number): void {
+    this.#endMs = deadlineMs;
     for (const call of this.#calls) call.deadlineMs = Math.min(call.deadlineMs, deadlineMs);
     this.#deadlines.set(deadlineMs);
   }
@@ -230,10 +234,18 @@ export class FrameConnection {
     const nowMs = this.#setup.clock.nowMs();
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const call of this.#calls) {
+      if (call.deadlineMs <= nowMs && call.id !== 0) this.#restartAfterPause(call);
       if (call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
       else this.#abandon(call, "deadline", "timed out waiting for a response");
     }
     this.#deadlines.set(earliestMs);
+  }
+
+  /** A sent write cannot be repeated, so it keeps waiting for a blocked host (rule: blocked-host). */
+  #restartAfterPause(call: FrameCall): void {
+    const { pausedUntilMs, timeoutMs } = call.options;
+    if (pausedUntilMs === undefined) return;
+    call.deadlineMs = Math.min(this.#endMs, pausedUntilMs() + Math.max(timeoutMs, restartMsMin));
   }
 
   #broke(why: string): void {

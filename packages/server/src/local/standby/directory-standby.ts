@@ -1,10 +1,14 @@
 import * as fs from "node:fs";
-import { STANDBY_CREDIT, type Standby, type StandbyRenewal } from "@d-engine/client/internal";
+import {
+  BLOCKED_MS_MAX,
+  STANDBY_CREDIT,
+  type Standby,
+  type StandbyRenewal,
+} from "@d-engine/client/internal";
 import type { Timer } from "@d-engine/core";
 import { filesSync } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
-import { BusyHost } from "./busy-host.js";
 import {
   BUSY_NAME,
   type RenewalFile,
@@ -14,56 +18,58 @@ import {
 } from "./renewal-file.js";
 import { monotonicMs, StandbyThread, type StandbyThreadSetup } from "./standby-thread.js";
 
-export interface DirectoryStandbySetup extends Omit<StandbyThreadSetup, "busyPath"> {
-  readonly lockDirectory: string;
-  /** The time in which a process was becoming the host. */
-  readonly takeover?: { readonly pausedMs: number; readonly pausedUntilMs: number };
-  /** Whether a takeover is in progress, and the next host will honor renewal files. */
-  readonly renewsForTakeover?: () => boolean;
+interface Pauses {
+  /** Their total duration. */
+  readonly pausedMs: number;
+  readonly pausedUntilMs: number;
 }
 
-/** While the host is busy or changing, a lease is renewed this many times per credit. */
+export interface DirectoryStandbySetup extends Omit<StandbyThreadSetup, "busyPath"> {
+  readonly lockDirectory: string;
+  /** The times in which a host was starting or blocked. */
+  readonly pauses?: readonly Pauses[];
+  /** Whether a takeover is in progress, and the next host will honor renewal files. */
+  readonly renewsForTakeover?: () => boolean;
+  /** Whether a host is alive, and no other node can end a lease without reading its file. */
+  readonly renewsForHost?: () => boolean;
+}
+
+/** While its renewal is overdue, a lease is checked this many times per credit. */
 const checksPerCredit = 4;
 
 /**
- * Renews this process's leases through files in the data directory: from the main thread while the
- * host is blocked or changing, and from a thread of its own while this process is (rule: standby-renewals).
+ * Renews this process's leases through files in the data directory: from the main thread while
+ * their renewals are overdue, and from a thread of its own while this process is blocked (rule:
+ * standby-renewals).
  */
 export class DirectoryStandby implements Standby {
   readonly #setup: DirectoryStandbySetup;
-  readonly #busyPath: string;
-  readonly #host: BusyHost;
+  readonly #pauses: readonly Pauses[];
   /** The leases that outlast blocks, and for each whether it is secondary. */
   readonly #outlasting = new Map<RenewalFile, boolean>();
   #thread: StandbyThread | undefined;
-  #busyMs = 0;
-  #busyUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: DirectoryStandbySetup) {
     this.#setup = setup;
-    this.#busyPath = `${setup.lockDirectory}/${BUSY_NAME}`;
-    this.#host = new BusyHost(this.#busyPath, nodeClock, (durationMs) => {
-      this.#busyMs += durationMs;
-      this.#busyUntilMs = nodeClock.nowMs();
-    });
+    this.#pauses = setup.pauses ?? [];
   }
 
   get pausedMs(): number {
-    return this.#busyMs + (this.#setup.takeover?.pausedMs ?? 0);
+    let totalMs = 0;
+    for (const { pausedMs } of this.#pauses) totalMs += pausedMs;
+    return totalMs;
   }
 
   /** The latest time at which a host was starting or busy. */
   get pausedUntilMs(): number {
-    return Math.max(this.#busyUntilMs, this.#setup.takeover?.pausedUntilMs ?? this.#busyUntilMs);
+    let latestMs = Number.NEGATIVE_INFINITY;
+    for (const { pausedUntilMs } of this.#pauses)
+      if (pausedUntilMs > latestMs) latestMs = pausedUntilMs;
+    return latestMs;
   }
 
   get isAvailable(): boolean {
     return this.#setup.isHonored();
-  }
-
-  /** Called when a request has waited unusually long for the host. */
-  doubt(): void {
-    this.#host.doubt();
   }
 
   watch({ id, ttlMs }: { readonly id: number; readonly ttlMs: number }): StandbyRenewal {
@@ -77,8 +83,7 @@ export class DirectoryStandby implements Standby {
     const checkAfter = (delayMs: number): void => {
       timer?.cancel();
       timer = nodeClock.setTimer(Math.max(0, delayMs), () => {
-        if (this.#setup.renewsForTakeover?.() || this.#host.isBusy)
-          renewInFile(file, writeTime.bind(undefined, fs), monotonicMs);
+        if (this.#mayRenew(file)) renewInFile(file, writeTime.bind(undefined, fs), monotonicMs);
         checkAfter(file.creditMs / checksPerCredit);
       });
     };
@@ -107,12 +112,21 @@ export class DirectoryStandby implements Standby {
     };
   }
 
+  #mayRenew({ untilMs }: RenewalFile): boolean {
+    const { renewsForTakeover, renewsForHost } = this.#setup;
+    const overdueMs = monotonicMs() - Number(Atomics.load(untilMs, 0));
+    return (
+      renewsForTakeover?.() === true || (overdueMs < BLOCKED_MS_MAX && renewsForHost?.() === true)
+    );
+  }
+
   #outlast(file: RenewalFile, isSecondary: boolean): void {
     if (this.#outlasting.has(file)) return;
     this.#outlasting.set(file, isSecondary);
     if (this.#thread !== undefined) this.#thread.add(file);
     else if (!isSecondary) {
-      this.#thread = new StandbyThread({ ...this.#setup, busyPath: this.#busyPath });
+      const busyPath = `${this.#setup.lockDirectory}/${BUSY_NAME}`;
+      this.#thread = new StandbyThread({ ...this.#setup, busyPath });
       for (const one of this.#outlasting.keys()) this.#thread.add(one);
     }
   }

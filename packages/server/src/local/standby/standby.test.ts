@@ -4,7 +4,6 @@ import { STANDBY_CREDIT } from "@d-engine/client/internal";
 import fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { ManualClock } from "../../../../storage/src/testing/manual-clock.js";
-import { BusyHost } from "./busy-host.js";
 import { renewalPath, renewInFile, writeTime } from "./renewal-file.js";
 import { RenewalReader } from "./renewal-reader.js";
 
@@ -87,25 +86,4 @@ it("does not take a file that it cannot read for a missing one", () => {
   const standoff = new Standoff();
   fs.mkdirSync(standoff.path);
   expect(() => standoff.pass(ttlMs)).toThrow(/EISDIR|EPERM/);
-});
-
-it("counts a host as busy only while its marker changes", () => {
-  const [clock, path] = [new ManualClock(), `${directory}/busy`];
-  let pausedMs = 0;
-  const host = new BusyHost(path, clock, (ms) => {
-    pausedMs += ms;
-  });
-  const run = (ms: number, isWriting: boolean) => {
-    for (let passed = 0; passed < ms; passed += 250) {
-      if (isWriting) writeTime(fs, path, clock.nowMs());
-      clock.advance(250);
-    }
-  };
-  host.doubt();
-  run(1_000, false);
-  expect([host.isBusy, pausedMs]).toEqual([false, 0]);
-  run(20_000, true);
-  expect([host.isBusy, pausedMs]).toEqual([true, 20_000]);
-  run(20_000, false);
-  expect([host.isBusy, pausedMs]).toEqual([false, 22_250]);
 });

@@ -1,0 +1,33 @@
+import type { Clock } from "@d-engine/core";
+import { awaitHolderResponse, type GuestDirectory } from "@d-engine/server/internal";
+
+/** Measures for how long the event loop of a lock's holder has not run, with one request at a time. */
+export class HostProbe {
+  readonly #clock: Clock;
+  readonly #ask: () => Promise<void>;
+  #askedMs: number | undefined;
+
+  /** `ask` resolves when the holder has responded or is gone. */
+  constructor(clock: Clock, ask: () => Promise<void>) {
+    this.#clock = clock;
+    this.#ask = ask;
+  }
+
+  /** Probes the holder of `directory`. The pending request ends when `signal` aborts. */
+  static of({ lockDirectory, system }: GuestDirectory, signal: AbortSignal): HostProbe {
+    return new HostProbe(system.clock, () => awaitHolderResponse(lockDirectory, signal, system));
+  }
+
+  /** Returns the age of the pending request. If there is none, sends one and returns 0. */
+  poll(): number {
+    const nowMs = this.#clock.nowMs();
+    if (this.#askedMs !== undefined) return nowMs - this.#askedMs;
+    this.#askedMs = nowMs;
+    const end = (): void => {
+      this.#askedMs = undefined;
+    };
+    // A request that fails shows no silent holder, so calls time out with their own errors.
+    this.#ask().then(end, end);
+    return 0;
+  }
+}

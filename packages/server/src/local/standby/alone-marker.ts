@@ -1,0 +1,33 @@
+import { existsSync, writeFileSync } from "node:fs";
+import type { KvNode } from "@d-engine/node";
+import { filesSync } from "@d-engine/platform/internal";
+import { bestEffort } from "@d-engine/storage/internal";
+
+/*
+ * A node that listens may get peers, and a leader on another machine reads no renewal files. A guest
+ * cannot ask a blocked host whether that has happened. So the host keeps the empty file `lock/alone` until
+ * it applies the entry that adds its first learner, which precedes any promotion (rule: standby-renewals).
+ * The file outlasts the host, because guests need it during a takeover.
+ */
+export function aloneMarkerPath(lockDirectory: string): string {
+  return `${lockDirectory}/alone`;
+}
+
+export function isMarkedAlone(lockDirectory: string): boolean {
+  return existsSync(aloneMarkerPath(lockDirectory));
+}
+
+/** Keeps the marker at `pathOf()` up to date. A node that does not listen needs none. */
+export function markWhileAlone(node: KvNode, listens: boolean, pathOf: () => string): void {
+  const { driver } = node;
+  const update = (): void => {
+    const isWanted = listens && driver.isOnlyMember && driver.recordedMembers.length === 1;
+    // Without the marker, guests keep their leases only for their TTL.
+    bestEffort(() => {
+      if (isWanted) writeFileSync(pathOf(), "");
+      else filesSync.rm(pathOf(), { force: true });
+    });
+  };
+  update();
+  driver.subscribeMembership(update);
+}
