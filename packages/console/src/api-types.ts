@@ -118,7 +118,7 @@ export interface ProcessesAnswer {
     | (SharerEntry & {
         /** When it became the host, in milliseconds since the epoch. */
         readonly since: number;
-        /** Whether its heartbeat has stopped, because it is suspended or blocked. */
+        /** Whether it does not respond, because it is suspended or blocked. */
         readonly silent: boolean;
       })
     | null;

@@ -185,6 +185,13 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.leases.nextDeadlineMs;
   }
 
+  /** Like `nextDeadlineMs`, without the leases for which `isSkipped` returns true. @internal */
+  nextDeadlineBesides(isSkipped: (id: number) => boolean): number | undefined {
+    const deadlines = this.#store.leases.deadlinesOn(false).due(Number.POSITIVE_INFINITY);
+    for (const { id, deadlineMs } of deadlines) if (!isSkipped(id)) return deadlineMs;
+    return undefined;
+  }
+
   /** The Unix time in milliseconds at which the next key with `expiresAtMs` expires, if any. */
   get nextWallDeadlineMs(): number | undefined {
     return this.#store.leases.nextWallDeadlineMs;

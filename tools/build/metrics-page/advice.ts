@@ -63,6 +63,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   expiry_waits_total: "rising fast: many keys expire at once; spread their deadlines",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
   lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
+  lease_deferred_renewals_total: "rising is normal: the node is idle and has no peers",
   workers_waiting: "0 is normal: only a queue's sole worker waits for long",
   workers_turned_away_total: "rising: jobs start one round trip later; use fewer workers",
   watches: "unbounded growth: watches that are never closed",

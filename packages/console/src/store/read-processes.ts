@@ -1,11 +1,11 @@
 import { processLabel, processOf } from "@d-engine/coordination/internal";
 import { type LocalSystem, lockHolder } from "@d-engine/server";
-import { listSharers } from "@d-engine/server/internal";
+import { awaitHolderResponse, listSharers } from "@d-engine/server/internal";
 import type { ProcessEntry, ProcessesAnswer, SharerEntry } from "../api-types.js";
 
 const processesMax = 1_000;
-/** The host has missed two heartbeats. */
-const silentAfterMs = 5_000;
+/** How long the host has to respond on its lock socket. */
+const silentAfterMs = 1_000;
 
 export interface LockDirectory {
   readonly lockDirectory: string;
@@ -23,15 +23,29 @@ export async function readProcesses({
   named.sort((a, b) => (a?.pid ?? 0) - (b?.pid ?? 0));
   const more = sharers.length > processesMax;
   if (holder === undefined) return { host: null, guests: named.map(sharerOf), more };
-  const { machine, pid, program, sinceMs, silentMs } = holder;
+  const { machine, pid, program, sinceMs } = holder;
   // Only a `SharedEngine` is among the sharers. Other engines have just the holder's record.
   const recorded = { machine, pid, name: program };
   const host = named.find((one) => isSame(one, recorded)) ?? recorded;
   return {
-    host: { ...sharerOf(host), since: sinceMs, silent: silentMs > silentAfterMs },
+    host: { ...sharerOf(host), since: sinceMs, silent: await isSilent({ lockDirectory, system }) },
     guests: named.filter((one) => !isSame(one, recorded)).map(sharerOf),
     more,
   };
+}
+
+async function isSilent({ lockDirectory, system }: LockDirectory): Promise<boolean> {
+  const waiting = new AbortController();
+  const timer = system.clock.setTimer(silentAfterMs, () => waiting.abort());
+  // The probe itself does not keep the process alive.
+  const hold = system.clock.keepProcess?.();
+  try {
+    await awaitHolderResponse(lockDirectory, waiting.signal, system);
+    return waiting.signal.aborted;
+  } finally {
+    timer.cancel();
+    hold?.cancel();
+  }
 }
 
 function sharerOf(process: ProcessEntry | null): SharerEntry {

@@ -23,6 +23,8 @@ export interface LogWrite {
   readonly skipsSeal?: boolean | undefined;
   /** The node has no peers, so the store may delay the seal (rule: one-write-per-batch). */
   readonly isAlone?: boolean | undefined;
+  /** Small commands that a crash must not separate from the entry before them (rule: deferred-renewals). */
+  readonly joined?: ReadonlySet<Uint8Array> | undefined;
 }
 
 /** Callbacks from a log store. They are never invoked synchronously from a call into the store. */

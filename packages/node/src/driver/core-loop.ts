@@ -89,6 +89,8 @@ export interface CoreLoopEvents<Result> {
 export class CoreLoop<Result> {
   /** Processes an input now, or after the current one. Ignored after `stop` or a failure. */
   readonly post: (event: InputEvent) => void;
+  /** See `LogWrite.joined`. */
+  joined: ReadonlySet<Uint8Array> | undefined;
   readonly #setup: CoreLoopSetup<Result>;
   readonly #mailbox: Mailbox;
   readonly #held: HeldMessages;
@@ -275,7 +277,8 @@ export class CoreLoop<Result> {
     if (proposed && last !== undefined) this.latencies.proposed(last.index, entries.length, nowMs);
     const skipsSeal = proposed && this.#isSafeToLose(effects);
     const { commitIndex, leadsAlone: isAlone } = node;
-    log.write({ batch, hardState, reset, entries, commitIndex, skipsSeal, isAlone });
+    const { joined } = this;
+    log.write({ batch, hardState, reset, entries, commitIndex, skipsSeal, isAlone, joined });
   }
 
   /**

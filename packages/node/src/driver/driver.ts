@@ -46,6 +46,9 @@ import type { TickFeed } from "./tick-feed.js";
 import { TICK_WITHIN_MS } from "./ticker.js";
 import type { Admission } from "./writes/admission-control.js";
 
+/** Deferred commands, and the writes in flight before them, take at most this many bytes. */
+const deferredBytesMax = 64 * 1024;
+
 /**
  * A running node: the Raft core with its log, state machine and pending calls. All I/O goes through
  * interfaces, so the simulator runs the same code as production.
@@ -78,6 +81,9 @@ export class Driver<Result> {
   readonly electionTimeoutMs: number;
   /** See `DriverSetup.skipsMaintenance`. */
   readonly skipsMaintenance: boolean;
+  /** Called before the node closes or changes its membership; see `proposeDeferred`. @internal */
+  logDeferred: (() => void) | undefined;
+  readonly #hasRoomForDeferred: boolean;
   readonly #log: LogStore;
   readonly #parts: DriverParts<Result>;
   readonly #requests: Requests<Result>;
@@ -135,6 +141,7 @@ export class Driver<Result> {
     this.electionTimeoutMs = setup.raftOptions.electionTimeoutMs;
     this.alarms = setup.alarms ?? NO_ALARMS;
     this.blockEndedMs = parts.requests.blocks.endedMs;
+    this.#hasRoomForDeferred = setup.raftOptions.uncommittedBytesMax >= deferredBytesMax;
     this.#log = storage.log;
     this.#parts = parts;
     this.#requests = parts.requests;
@@ -231,6 +238,31 @@ export class Driver<Result> {
     return this.#requests.proposeNext(command, finish, options, mayWait);
   }
 
+  /** Whether this is a ready leader without other members, which can use `proposeDeferred`. @internal */
+  get mayDefer(): boolean {
+    const { takingPart, node } = this.#parts;
+    return this.#hasRoomForDeferred && node.leadsAlone && takingPart.takesCommands && this.leads;
+  }
+
+  /**
+   * Proposes commands that were acknowledged while the log was idle. They get one log batch, ahead of all
+   * later writes, and only a node that stops refuses them (rule: deferred-renewals).
+   * @internal
+   */
+  proposeDeferred(commands: readonly Uint8Array[]): Promise<unknown> {
+    const { loop } = this.#parts;
+    const joined = new Set(commands.slice(1));
+    loop.joined = joined;
+    return this.#requests.proposeDeferred(commands).finally(() => {
+      if (loop.joined === joined) loop.joined = undefined;
+    });
+  }
+
+  /** The number of writes that have been accepted, but have not settled. @internal */
+  get pendingProposals(): number {
+    return this.#requests.pendingProposals;
+  }
+
   /** Proposes the queued writes within this event-loop iteration. @internal */
   flushSoon(): void {
     this.#requests.flushSoon();
@@ -275,6 +307,7 @@ export class Driver<Result> {
     change: MembershipChange,
     options?: MembershipChangeOptions,
   ): Promise<MembershipConfiguration> {
+    this.logDeferred?.();
     return this.#timed(this.#requests.changeMembership(change, options), options);
   }
 
@@ -475,6 +508,7 @@ export class Driver<Result> {
   #resign(): Promise<void> | undefined {
     if (!this.serving) return undefined;
     const { node, logger } = this.#parts;
+    this.logDeferred?.();
     if (this.leads) this.#logTime();
     const status = node.status();
     if (this.#resigning?.term === status.term) return this.#resigning.done;

@@ -193,7 +193,7 @@ export class Requests<Result> {
       const refusal = notServing();
       if (refusal !== undefined) throw refusal;
       const deadlineMs = clock.nowMs() + this.#timeoutMs(options);
-      // An answered release must reach the log while this node is still the only member.
+      // An answered release or renewal must reach the log while this node is still the only member.
       if (this.#hold.isOn) this.flush();
       const requestId = this.issueId();
       const { version, signal } = options ?? {};
@@ -235,6 +235,21 @@ export class Requests<Result> {
     this.#hold.begin();
     if (!mayWait) this.flushSoon();
     return waiter.promise as Promise<T>;
+  }
+
+  /** See `Driver.proposeDeferred`. */
+  proposeDeferred(commands: readonly Uint8Array[]): Promise<unknown> {
+    const refusal = this.#setup.notServing();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.#setup.counters.proposals += commands.length;
+    const applied = this.#proposals.addTogether(commands);
+    this.#hold.begin();
+    this.flushSoon();
+    return applied;
+  }
+
+  get pendingProposals(): number {
+    return this.#proposals.gauge.count;
   }
 
   /** Implements `Driver.read`, or `Driver.readInTurn` if `deferrable` is true. */

@@ -38,6 +38,7 @@ import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { AnswerBytes } from "./answer-bytes.js";
 import { CallDeadline } from "./call-deadline.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
+import { DeferredRenewals } from "./deferred-renewals.js";
 import { EarlyReleases } from "./early-releases.js";
 import { ExpiryGate, type Ranges } from "./expiry-gate.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
@@ -99,6 +100,8 @@ export class KvNode implements LocalNode {
   standbyRenewals = 0;
   /** @internal */
   readonly waiting: WaitingExchanges;
+  /** @internal */
+  readonly deferred: DeferredRenewals;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #releases: EarlyReleases;
@@ -130,6 +133,7 @@ export class KvNode implements LocalNode {
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
     this.#releases = new EarlyReleases(driver, store);
+    this.deferred = new DeferredRenewals(driver, store);
     this.#urgent = this.#startMaintenance(features);
     const checkLeads = () => this.#intake.checkLeads();
     this.#expiry = new ExpiryGate({ driver, store, urgent: this.#urgent, checkLeads });
@@ -207,6 +211,7 @@ export class KvNode implements LocalNode {
       propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
       addRevision: () =>
         this.write(encodePut(this.#maintenanceSlab, scratchKey, new Uint8Array(0), 1)),
+      deferred: this.deferred,
       historyRetentionMs: options.historyRetentionMs,
       renewal: {
         store,
@@ -418,6 +423,10 @@ export class KvNode implements LocalNode {
       proposal = this.#intake.admit(command, options?.caller);
       const waited = proposal && isWaitingExchange(command) && this.#wait(proposal, options);
       if (waited) return waited.then(finish);
+      if (proposal?.admission === "renewal") {
+        const renewed = this.deferred.renew(proposal.command, options);
+        if (renewed !== undefined) return renewed.then(finish);
+      } else if (this.deferred.isQuiet) this.deferred.end();
       if (checksExpiry && !this.#expiry.removeBefore(command))
         return this.#writeLater(command, finish, options);
     } catch (error) {
@@ -490,7 +499,10 @@ export class KvNode implements LocalNode {
         const access = accessOf(store.auth, options?.caller);
         if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
         const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
-        return "kind" in answer ? answer : new LongRead(answer, () => store.holdViews());
+        if (!("kind" in answer)) return new LongRead(answer, () => store.holdViews());
+        const deadlineMs = answer.kind === "lease" ? this.deferred.deadlineOf(answer) : undefined;
+        if (deadlineMs === undefined) return answer;
+        return { ...answer, remainingMs: Math.max(0, deadlineMs - time.nowMs()) };
       },
       options,
       () => this.#rangesOf(decoded),
@@ -612,6 +624,7 @@ export class KvNode implements LocalNode {
 
   /** Compaction can wait for free disk space, but lease expiry cannot (rule: disk-full). */
   #proposeMaintenance(command: MaintenanceCommand, stampMs: number): Promise<void> {
+    this.deferred.end();
     const bytes = encodeKvWrite(this.#maintenanceSlab, command);
     if (command.kind === "compact") {
       this.store.prepareCompaction(command.revision);
@@ -629,6 +642,7 @@ export class KvNode implements LocalNode {
     } catch (error) {
       return Promise.reject(error);
     }
+    this.deferred.end();
     return this.#intake.duringAuthChange(this.#propose(proposal, asIs, options));
   }
 

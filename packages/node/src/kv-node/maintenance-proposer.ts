@@ -5,7 +5,7 @@ import type { Counters } from "../driver/metrics/metrics.js";
 import type { ElectionRenewalSetup } from "./election-renewal.js";
 import type { ExpiryLoad } from "./expiry.js";
 import { HistoryAge } from "./history-age.js";
-import { StoreMaintenance } from "./store-maintenance.js";
+import { type DeferredDeadlines, StoreMaintenance } from "./store-maintenance.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
 export interface MaintenanceProposerSetup {
@@ -22,6 +22,7 @@ export interface MaintenanceProposerSetup {
   /** Makes a write that leaves nothing behind, so that the revision before it can be compacted. */
   readonly addRevision: () => Promise<unknown>;
   readonly renewal: ElectionRenewalSetup;
+  readonly deferred?: DeferredDeadlines;
   /** How long to keep history. With 0, only the store's size limits apply. */
   readonly historyRetentionMs: number;
 }

@@ -1,6 +1,7 @@
 import type { CompactCommand, ExpireCommand } from "@d-engine/codec";
 import type { Clock } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
+import type { DeferredRenewals } from "./deferred-renewals.js";
 import { ElectionRenewal, type ElectionRenewalSetup } from "./election-renewal.js";
 import { Expiry, type ExpiryLoad } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
@@ -22,7 +23,13 @@ export interface StoreMaintenanceSetup {
   readonly propose: ProposeMaintenance;
   readonly addRevision: () => Promise<unknown>;
   readonly renewal: ElectionRenewalSetup;
+  readonly deferred?: DeferredDeadlines;
 }
+
+export type DeferredDeadlines = Pick<
+  DeferredRenewals,
+  "nextDeadlineMs" | "unattendedDeadlineMs" | "mayExpire"
+>;
 
 /** A leader's store maintenance for one term. A later tick retries anything that fails. */
 export class StoreMaintenance {
@@ -36,8 +43,11 @@ export class StoreMaintenance {
   constructor(setup: StoreMaintenanceSetup) {
     this.#setup = setup;
     this.#renewal = new ElectionRenewal(setup.renewal, setup.time.nowMs());
+    const { store, deferred } = setup;
+    const expiredAt: TimedStore["expiredAt"] = (nowMs, after) =>
+      deferred?.mayExpire(nowMs) === false ? undefined : store.expiredAt(nowMs, after);
     this.#expiry = new Expiry(
-      setup.store,
+      { expiredAt },
       setup.time,
       (command, stampMs) => this.expire(command, stampMs),
       setup.load,
@@ -62,9 +72,9 @@ export class StoreMaintenance {
 
   /** Clock time of the next lease renewal or expiry. Other maintenance is not urgent. */
   get dueMs(): number {
-    const { store, time, clock } = this.#setup;
+    const { store, deferred, time, clock } = this.#setup;
     if (this.#renewal.isDue) return this.#pausedUntilMs;
-    const { nextDeadlineMs } = store;
+    const { nextDeadlineMs } = deferred ?? store;
     if (nextDeadlineMs === undefined) return Number.POSITIVE_INFINITY;
     return Math.max(this.#pausedUntilMs, clock.nowMs() + nextDeadlineMs - time.nowMs());
   }
@@ -74,13 +84,19 @@ export class StoreMaintenance {
   }
 
   #writeTime(): void {
-    const { store, time, clock, resumedMs } = this.#setup;
-    const { nextDeadlineMs } = store;
-    if (nextDeadlineMs === undefined) return;
-    const nowMs = time.nowMs();
+    const { store, deferred, time } = this.#setup;
+    // The first check is cheaper, and a busy node never passes it.
+    if (!this.#needsTimeEntry(store.nextDeadlineMs)) return;
+    if (deferred === undefined || this.#needsTimeEntry(deferred.unattendedDeadlineMs))
+      this.#start({ kind: "time" }, time.nowMs());
+  }
+
+  #needsTimeEntry(deadlineMs: number | undefined): boolean {
+    if (deadlineMs === undefined) return false;
+    const { time, clock, resumedMs } = this.#setup;
     const { newestStampMs } = time;
-    const gapMs = stampGapMs(nextDeadlineMs - newestStampMs, clock.nowMs() - resumedMs);
-    if (nowMs - newestStampMs >= gapMs) this.#start({ kind: "time" }, nowMs);
+    const gapMs = stampGapMs(deadlineMs - newestStampMs, clock.nowMs() - resumedMs);
+    return time.nowMs() - newestStampMs >= gapMs;
   }
 
   #compact(): void {

@@ -50,7 +50,7 @@ describe("An idle node with leases", () => {
     expect(storage.writes.map(({ skipsSeal }) => skipsSeal)).toEqual([true, true, true]);
   });
 
-  it("writes once per renewal of a 10 s lease, without a seal", async () => {
+  it("writes once per renewal of a 10 s lease, without a seal, until it rests", async () => {
     const { clock, node, storage } = await startLeader();
     await resolved(clock, node.write(grant(7, 10_000)));
     expect(storage.writes.at(-1)?.skipsSeal).toBe(false);
@@ -59,7 +59,7 @@ describe("An idle node with leases", () => {
       await clock.advance(3_333);
       await resolved(clock, node.write(keepAlive(7)));
     }
-    expect(storage.writes.map(({ skipsSeal }) => skipsSeal)).toEqual(Array(5).fill(true));
+    expect(storage.writes.map(({ skipsSeal }) => skipsSeal)).toEqual([true, true]);
   });
 });
 

@@ -283,6 +283,11 @@ export const METRICS: readonly MetricRow[] = [
     "due leases that were kept because their process was busy, or waiting for a host",
     ({ standbyRenewals }) => standbyRenewals ?? 0,
   ),
+  counter(
+    "lease_deferred_renewals_total",
+    "lease renewals that an idle node acknowledged without writing to the disk",
+    ({ deferredRenewals }) => deferredRenewals ?? 0,
+  ),
   gauge("workers_waiting", "workers that wait at this node for jobs", (r) => {
     return r.waitingWorkers?.size ?? 0;
   }),

@@ -45,6 +45,7 @@ export interface NodeReading {
   readonly room: RoomReading | undefined;
   readonly jobReserve?: { readonly writes: number; readonly used: number } | undefined;
   readonly standbyRenewals?: number;
+  readonly deferredRenewals?: number;
   readonly waitingWorkers?: { readonly size: number; readonly turnedAway: number };
   /** The number of limits that differ between members. */
   readonly differingLimits?: number;
@@ -115,6 +116,7 @@ export function readNode(
     room: store.room,
     jobReserve: store.jobReserve,
     standbyRenewals: node.standbyRenewals,
+    deferredRenewals: node.deferred.count,
     waitingWorkers: { size: node.waiting.size, turnedAway: node.waiting.turnedAway },
     integrity: node.integrity,
     differingLimits: node.limitWarnings.length,

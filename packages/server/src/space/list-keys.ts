@@ -24,6 +24,11 @@ const pageValueBytesMax = 64 * 1024 * 1024;
 export interface Times {
   readonly clusterMs: number;
   readonly wallMs: number;
+  /** Returns a lease's deadline if the store does not have its last renewal yet. */
+  readonly deadlineOf?: (lease: {
+    readonly id: number;
+    readonly ttlMs: number;
+  }) => number | undefined;
 }
 
 /** Returns the keys that a request may reveal. */
@@ -91,18 +96,19 @@ function descriptionOf(
   key: string,
   record: KvRecord,
   { leases }: IndexedState,
-  { clusterMs, wallMs }: Times,
+  { clusterMs, wallMs, deadlineOf }: Times,
 ): KeyDescription {
   const { createRevision, modRevision, version } = record;
   const value = recordValue(record);
   const lease = record.lease === 0 ? undefined : leases.get?.(record.lease);
   const nowMs = lease?.wallClock ? wallMs : Math.max(clusterMs, leases.clock.nowMs);
+  const leftMs = lease && (deadlineOf?.(lease) ?? lease.deadlineMs) - nowMs;
   return {
     kind: "key",
     key: stringToKey(key),
     valueStart: value.slice(0, valueStartBytes),
     ...{ valueBytes: value.length, createRevision, modRevision, version },
     lease: visibleLease(record.lease),
-    ...(lease && { expiresInMs: Math.max(0, Math.round(lease.deadlineMs - nowMs)) }),
+    ...(leftMs !== undefined && { expiresInMs: Math.max(0, Math.round(leftMs)) }),
   };
 }

@@ -75,7 +75,8 @@ export class StoreSpace implements NodeSpace {
     return await this.#node.readWith(
       (store) => {
         this.#checkRead(options.caller, range);
-        const times = { clusterMs: time.nowMs(), wallMs: time.clock.wallMs() };
+        const { deadlineOf } = this.#node.deferred;
+        const times = { clusterMs: time.nowMs(), wallMs: time.clock.wallMs(), deadlineOf };
         return listKeys(store.view().state, request, times);
       },
       { ...options, consistency: request.consistency },

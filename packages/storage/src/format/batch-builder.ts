@@ -121,16 +121,21 @@ export class BatchBuilder {
 
   /**
    * Adds an entry, or returns `false` if it does not fit. An entry that does not continue the
-   * current run starts a new one and calls `openRun`, which returns the previous entry's term.
+   * current run starts a new one and calls `openRun`, which returns the previous entry's term. An entry
+   * that `isJoined` to the one before it may make the batch as large as a single record could.
    */
-  addEntry(entry: Entry, openRun: (first: LogIndex, term: Term) => Term): boolean {
+  addEntry(
+    entry: Entry,
+    openRun: (first: LogIndex, term: Term) => Term,
+    isJoined = false,
+  ): boolean {
     const writer = this.#writer;
     const open = this.#open;
     const extendsRun =
       open !== undefined && entry.index === open.first + open.count && entry.term === open.term;
     const headBytes = extendsRun ? 0 : RUN_HEAD_BYTES;
     const length = entrySize(entry);
-    if (!this.#fits(headBytes + ENTRY_LENGTH_BYTES + length)) return false;
+    if (!this.#fits(headBytes + ENTRY_LENGTH_BYTES + length, isJoined)) return false;
     if (!extendsRun) this.#openRun(entry, openRun(entry.index, entry.term));
     writer.ensure(ENTRY_LENGTH_BYTES);
     putUint32(writer.bytes, writer.position, length);
@@ -156,8 +161,8 @@ export class BatchBuilder {
     this.#hardState = undefined;
   }
 
-  #fits(bytes: number): boolean {
-    const bound = this.hasRecords ? this.#fullBytes : this.bytesLimit;
+  #fits(bytes: number, isJoined = false): boolean {
+    const bound = this.hasRecords && !isJoined ? this.#fullBytes : this.bytesLimit;
     return this.#writer.position + bytes <= bound;
   }
 

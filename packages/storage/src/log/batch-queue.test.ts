@@ -1,7 +1,10 @@
-import type { LogIndex, Term } from "@d-engine/core";
+import type { BatchId, LogId, LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { commandEntry } from "../testing/log-session.js";
 import { SimulatedStorage } from "../testing/simulated-storage.js";
+import { BatchQueue } from "./batch-queue.js";
+import { PendingWrites } from "./pending-writes.js";
+import { TermRuns } from "./term-runs.js";
 
 const batchBytesMax = 2048;
 
@@ -25,4 +28,20 @@ describe("a log reset that does not fit in the previous batch", () => {
       expect(session.persistedTo, `after ${bytes} bytes`).toBe(batch);
     }
   });
+});
+
+it("never splits joined commands, even if they exceed the size of a batch", () => {
+  const entries = [1, 2, 3].map((index) => commandEntry(index, 1, "x".repeat(1_500)));
+  const commands = entries.flatMap(({ payload }) =>
+    "command" in payload ? [payload.command] : [],
+  );
+  const [pending, terms] = [
+    new PendingWrites(0 as LogIndex),
+    new TermRuns({ index: 0, term: 0 } as LogId, []),
+  ];
+  const limits = { batchBytesMax, batchBytesLimit: 1 << 20, roomAfter: () => batchBytesMax };
+  const queue = new BatchQueue({ pending, terms, commitIndex: 0 as LogIndex, ...limits });
+  const write = { batch: 1 as BatchId, hardState: undefined, commitIndex: 0 as LogIndex };
+  queue.push({ ...write, entries, joined: new Set(commands.slice(1)) });
+  expect(queue.take()?.batch).toBe(1);
 });

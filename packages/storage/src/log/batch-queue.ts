@@ -166,7 +166,8 @@ export class BatchQueue {
     const entries = write.entries;
     for (let i = this.#nextEntry; i < entries.length; i++) {
       const entry = entries[i]!;
-      if (!builder.addEntry(entry, this.#openRun)) {
+      const isJoined = entry.payload.kind === "command" && write.joined?.has(entry.payload.command);
+      if (!builder.addEntry(entry, this.#openRun, isJoined)) {
         invariant(builder.hasRecords, () => `entry ${entry.index} exceeds a segment`);
         this.#nextEntry = i;
         return false;

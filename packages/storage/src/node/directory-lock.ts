@@ -5,7 +5,7 @@ import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
 import { isCopied, readRecords, recordFor } from "./holder-record.js";
 import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { findRemoteHolder, heldBy, judgeContender } from "./lock-contender.js";
-import { LockHeartbeat } from "./lock-heartbeat.js";
+import { isOnLocalDisk, LockHeartbeat } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { LockSocket, listContenders } from "./lock-socket.js";
@@ -84,12 +84,14 @@ export async function findHolder(
 async function attemptOn(directory: string, options: LockOptions): Promise<Attempt> {
   const { system = localSystem } = options;
   const machine = options.machine ?? (await thisMachine(system));
-  return { ...options, directory, machine, system, evicts: options.onYield === undefined };
+  const [evicts, isThisMachine] = [options.onYield === undefined, options.machine === undefined];
+  return { ...options, directory, machine, isThisMachine, system, evicts };
 }
 
 interface Attempt extends LockOptions {
   readonly directory: string;
   readonly machine: Machine;
+  readonly isThisMachine: boolean;
   readonly system: LocalSystem;
   readonly evicts: boolean;
 }
@@ -120,7 +122,10 @@ async function contend(attempt: Attempt, kernelLock: KernelLock): Promise<Locked
   let lock: HeldLock | undefined;
   try {
     socket = await LockSocket.publish(directory, id, attempt);
-    const contest = { ...attempt, id, hasFlock, records: await readRecords(directory, system) };
+    // A caller that names the machine has said nothing about its disks.
+    const localDisk = attempt.isThisMachine && isOnLocalDisk(directory, system);
+    const records = await readRecords(directory, system);
+    const contest = { ...attempt, id, hasFlock, localDisk, records };
     let held = await findRemoteHolder(contest);
     for (const name of await listContenders(directory, system)) {
       if (name !== id) held ??= await judgeContender(contest, name);
@@ -128,7 +133,7 @@ async function contend(attempt: Attempt, kernelLock: KernelLock): Promise<Locked
     if (held !== undefined) return held;
     socket.hold();
     await removeLeftovers(directory, system);
-    const record = { machine, lock: id, flock: hasFlock };
+    const record = { machine, lock: id, flock: hasFlock, localDisk };
     const heartbeat = await LockHeartbeat.start(directory, record, system);
     lock = new HeldLock({ directory, id, system, socket, heartbeat, kernelLock });
     return { kind: "locked", lock };

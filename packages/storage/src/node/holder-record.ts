@@ -32,6 +32,8 @@ export interface HolderFields {
   readonly directory: string | undefined;
   /** Whether the holder has a `flock(2)` on the data directory. */
   readonly flock: boolean;
+  /** Whether the holder sees a file system that only one machine can mount. Older versions do not say. */
+  readonly localDisk?: boolean;
   /** Whether the holder's node honors renewal files. Versions before 0.4.0 lack this field. */
   readonly readsRenewalFiles: boolean;
 }
@@ -39,7 +41,7 @@ export interface HolderFields {
 /** A record as read from disk. Any field may be missing, for example after a power loss. */
 export interface HolderRecord extends Partial<HolderFields> {
   readonly text: string;
-  /** The time of the last heartbeat, on the file system's clock. */
+  /** The time of the last heartbeat, on the file system's clock. A resting holder sets it far ahead. */
   readonly changedMs: number;
 }
 
@@ -67,6 +69,15 @@ export function recordFor(
 ): HolderRecord | undefined {
   return records.find(({ lock }) => lock === name || lock === undefined);
 }
+
+/** Returns a time at which the writer of a record was alive, even if it has dated the record ahead. */
+export function lastSignOfLifeMs(record: HolderRecord, { clock }: LocalSystem): number {
+  return record.changedMs > clock.wallMs() + clockSkewMsMax
+    ? (record.sinceMs ?? 0)
+    : record.changedMs;
+}
+
+const clockSkewMsMax = 60 * 60_000;
 
 export function isFromMachine(record: HolderRecord, machine: Machine): boolean {
   if (record.machine !== undefined) return record.machine === machine.id;

@@ -5,6 +5,7 @@ import {
   type HolderRecord,
   isCopied,
   isFromMachine,
+  lastSignOfLifeMs,
   readRecords,
   recordFor,
 } from "./holder-record.js";
@@ -23,6 +24,8 @@ export interface Contest {
   readonly records: readonly HolderRecord[];
   /** Whether we have a `flock(2)` on the data directory. */
   readonly hasFlock: boolean;
+  /** See `HolderFields.localDisk`. */
+  readonly localDisk?: boolean;
   readonly evicts: boolean;
   readonly system: LocalSystem;
 }
@@ -34,10 +37,12 @@ export function heldBy(pid: number | undefined): Held {
 
 /**
  * Refuses the lock while a holder on another machine sends heartbeats. Its socket always looks dead
- * from this machine.
+ * from this machine. If both see a local disk, the record stems from an earlier boot or a copy.
  */
 export async function findRemoteHolder(contest: Contest): Promise<Held | undefined> {
-  const remote = contest.records.filter((record) => !isFromMachine(record, contest.machine));
+  const remote = contest.records.filter(
+    (record) => !isFromMachine(record, contest.machine) && !(record.localDisk && contest.localDisk),
+  );
   if (remote.length === 0) return undefined;
   const lastMs = Math.max(...remote.map(({ changedMs }) => changedMs));
   return await heldIfBeating(contest, lastMs, heartbeatTimeoutMs);
@@ -125,5 +130,5 @@ function mayBeAlive(contest: Contest, record: HolderRecord | undefined): boolean
   const { system } = contest;
   // After a reboot the pid may belong to any program.
   const bootedMs = system.clock.wallMs() - uptime() * 1_000;
-  return record.changedMs >= bootedMs && processExists(record.pid, system);
+  return lastSignOfLifeMs(record, system) >= bootedMs && processExists(record.pid, system);
 }

@@ -1,8 +1,11 @@
+import { statfsSync, utimesSync } from "node:fs";
 import { basename } from "node:path";
 import { sleep, type Timer } from "@d-engine/core";
 import { isNoSpace } from "../storage-errors.js";
+import { bestEffort } from "./at-exit.js";
 import { HOLDER_NAME, type HolderFields, type HolderRecord, readRecords } from "./holder-record.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
+import { listContenders } from "./lock-socket.js";
 import type { Machine } from "./this-machine.js";
 
 const beatMs = 2_000;
@@ -11,29 +14,56 @@ const beatMs = 2_000;
  */
 export const heartbeatTimeoutMs = 3 * beatMs;
 const pollMs = 250;
+/** A holder writes this many heartbeats after its start, and after another contender has appeared. */
+const beatsPerCall = 2;
+/** How far ahead a resting holder dates its record. It beats again when half of that has passed. */
+const postdatedMs = 365 * 24 * 60 * 60_000;
+/** The types of ext4, XFS, Btrfs, ZFS and F2FS, which two machines cannot mount at once. */
+const unsharedFileSystems = new Set([0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010]);
 
-export interface HeartbeatSetup extends Pick<HolderFields, "lock" | "flock"> {
+/** Whether no other machine can reach `path` except through a network file system. Linux only. */
+export function isOnLocalDisk(path: string, system: LocalSystem): boolean {
+  let isLocal = false;
+  bestEffort(() => {
+    const resolved = system.pinned?.resolve(path) ?? path;
+    isLocal = platformOf(system).hasProc && unsharedFileSystems.has(statfsSync(resolved).type);
+  });
+  return isLocal;
+}
+
+export interface HeartbeatSetup extends Pick<HolderFields, "lock" | "flock" | "localDisk"> {
   readonly machine: Machine;
 }
 
 /**
- * Rewrites the lock holder's record every two seconds. This lets guest processes detect a suspended
- * host, and protects a volume mounted on two machines, where each machine's sockets look dead to
- * the other. It is a safeguard against accidents, not a lock: a holder that is blocked for longer
- * than the timeout looks dead.
+ * Rewrites the lock holder's record while another process contends for the lock. That protects a volume
+ * mounted on two machines, where each machine's sockets look dead to the other. It is a safeguard against
+ * accidents, not a lock: a holder that is blocked for longer than the timeout looks dead.
+ *
+ * Otherwise the holder writes nothing, so that the disk can rest. It dates its record in the future,
+ * which makes contenders of every version wait for a heartbeat (rule: one-machine).
  */
 export class LockHeartbeat {
   readonly #system: LocalSystem;
+  readonly #directory: string;
   readonly #path: string;
   readonly #fields: Omit<HolderFields, "beats">;
   #timer: Timer | undefined;
   #beats = 0;
   #written = "";
   #writing: Promise<void> | undefined;
+  #contenders: readonly string[] = [];
+  #beatsOwed = beatsPerCall;
+  #isStopped = false;
 
-  private constructor(path: string, { machine, ...setup }: HeartbeatSetup, system: LocalSystem) {
+  private constructor(
+    directory: string,
+    { machine, ...setup }: HeartbeatSetup,
+    system: LocalSystem,
+  ) {
     this.#system = system;
-    this.#path = path;
+    this.#directory = directory;
+    this.#path = `${directory}/${HOLDER_NAME}`;
     this.#fields = {
       id: machine.legacyId ?? machine.id,
       name: machine.name,
@@ -53,7 +83,7 @@ export class LockHeartbeat {
     setup: HeartbeatSetup,
     system: LocalSystem = localSystem,
   ): Promise<LockHeartbeat> {
-    const heartbeat = new LockHeartbeat(`${lockDirectory}/${HOLDER_NAME}`, setup, system);
+    const heartbeat = new LockHeartbeat(lockDirectory, setup, system);
     heartbeat.#schedule();
     await heartbeat.beat();
     return heartbeat;
@@ -75,6 +105,7 @@ export class LockHeartbeat {
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true;
     this.#timer?.cancel();
     await this.#writing;
     await this.#system.files.rm(this.#path, { force: true });
@@ -83,14 +114,32 @@ export class LockHeartbeat {
   #schedule(): void {
     this.#timer = this.#system.clock.setTimer(beatMs, () => {
       this.#schedule();
-      void this.beat();
+      void this.#beatIfNeeded();
     });
+  }
+
+  async #beatIfNeeded(): Promise<void> {
+    const { clock, files, pinned } = this.#system;
+    // If either call fails, a heartbeat is the safe choice.
+    const names = await listContenders(this.#directory, this.#system).catch(() => undefined);
+    const stats = await files.lstat(this.#path).catch(() => undefined);
+    const isNew = (name: string) => name !== this.#fields.lock && !this.#contenders.includes(name);
+    if (names?.some(isNew) !== false) this.#beatsOwed = beatsPerCall;
+    this.#contenders = names ?? [];
+    const isPostdated = (stats?.mtimeMs ?? 0) > clock.wallMs() + postdatedMs / 2;
+    if (this.#isStopped || (this.#beatsOwed === 0 && isPostdated)) return;
+    this.#beatsOwed = Math.max(0, this.#beatsOwed - 1);
+    await this.beat();
+    if (this.#isStopped || this.#beatsOwed > 0) return;
+    const seconds = (clock.wallMs() + postdatedMs) / 1_000;
+    // If the file system refuses or ignores the date, the heartbeats continue.
+    bestEffort(() => utimesSync(pinned?.resolve(this.#path) ?? this.#path, seconds, seconds));
   }
 
   /**
    * A torn record would look like it came from another machine, so the file is replaced atomically
    * unless only the digits of `beats` change. Overwriting those leaves the page in the cache,
-   * whereas each replacement writes at least 4 KiB to the disk, 177 MB a day.
+   * whereas each replacement writes at least 4 KiB to the disk.
    */
   async #write(text: string): Promise<void> {
     const { files } = this.#system;

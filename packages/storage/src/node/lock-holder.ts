@@ -1,8 +1,15 @@
 import type { Socket } from "node:net";
 import { sleep } from "@d-engine/core";
 import { errnoOf } from "../storage-errors.js";
-import { type HolderRecord, isCopied, isFromMachine, readRecords } from "./holder-record.js";
+import {
+  type HolderRecord,
+  isCopied,
+  isFromMachine,
+  lastSignOfLifeMs,
+  readRecords,
+} from "./holder-record.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
+import { isOnLocalDisk } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { listContenders } from "./lock-socket.js";
@@ -21,7 +28,7 @@ export interface LockHolder {
   readonly isHere: boolean;
   /** When the process locked the directory, in milliseconds since the epoch. */
   readonly sinceMs: number;
-  /** Milliseconds since the last heartbeat. At most about 2,000 while the process is running. */
+  /** Milliseconds since the last heartbeat, or 0 if the process sends heartbeats only on request. */
   readonly silentMs: number;
   /** Whether the process actually holds another directory, from which this directory was copied. */
   readonly isOfOriginal?: boolean;
@@ -32,7 +39,11 @@ export async function lockHolder(
   lockDirectory: string,
   system: LocalSystem = localSystem,
 ): Promise<LockHolder | undefined> {
-  return await describeHolder((await currentRecord(lockDirectory, system))?.record, system);
+  return await describeHolder(
+    lockDirectory,
+    (await currentRecord(lockDirectory, system))?.record,
+    system,
+  );
 }
 
 /** A lock holder that is known to be alive. */
@@ -49,7 +60,7 @@ export async function livingHolder(
   system: LocalSystem,
 ): Promise<LivingHolder | undefined> {
   const { record, sockets = [] } = (await currentRecord(lockDirectory, system)) ?? {};
-  const holder = await describeHolder(record, system);
+  const holder = await describeHolder(lockDirectory, record, system);
   if (holder === undefined || holder.isOfOriginal) return undefined;
   for (const name of sockets) {
     const state = await probeSocket(`${lockDirectory}/${name}`, system);
@@ -70,18 +81,22 @@ async function currentRecord(lockDirectory: string, system: LocalSystem) {
 }
 
 async function describeHolder(
+  lockDirectory: string,
   record: HolderRecord | undefined,
   system: LocalSystem,
 ): Promise<LockHolder | undefined> {
   if (typeof record?.pid !== "number" || typeof record.sinceMs !== "number") return undefined;
   const machine = await thisMachine(system);
+  const isHere = isFromMachine(record, machine);
+  const isOfEarlierBoot = !isHere && record.localDisk && isOnLocalDisk(lockDirectory, system);
+  const aliveMs = isOfEarlierBoot ? lastSignOfLifeMs(record, system) : record.changedMs;
   return {
     pid: record.pid,
     program: String(record.program ?? ""),
     machine: String(record.name ?? ""),
-    isHere: isFromMachine(record, machine),
+    isHere,
     sinceMs: record.sinceMs,
-    silentMs: Math.max(0, system.clock.wallMs() - record.changedMs),
+    silentMs: Math.max(0, system.clock.wallMs() - aliveMs),
     isOfOriginal: isCopied(record, machine, system),
   };
 }

@@ -117,6 +117,25 @@ export class ProposalQueue<Result> {
     return waiter;
   }
 
+  /** Queues commands that are never dropped as part of one batch, even if that exceeds its limits. */
+  addTogether(commands: readonly Uint8Array[]): Promise<unknown> {
+    const batch = this.#openBatch(0, undefined);
+    const applied = commands.map((command) => {
+      const waiter = new Waiter<Result>(
+        this.gauge,
+        command.length,
+        NEVER_DROPPED,
+        () => undefined,
+        undefined,
+      );
+      batch.commands.push(command);
+      batch.waiters.push(waiter);
+      batch.bytes += command.length;
+      return waiter.promise;
+    });
+    return Promise.all(applied);
+  }
+
   /** Takes the oldest batch to propose, omitting writes that were aborted or timed out. */
   take(requestId: RequestId): readonly Uint8Array[] | undefined {
     for (let batch = this.#queued.shift(); batch !== undefined; batch = this.#queued.shift()) {
