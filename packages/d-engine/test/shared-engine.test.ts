@@ -98,28 +98,31 @@ describe("processes that share a directory", () => {
     expect(stored).toBe(acknowledged);
   });
 
-  it("wait for a suspended host instead of taking over", async () => {
-    const first = processes.start("count");
-    await expect.poll(() => processes.added).toBeGreaterThan(5);
-    const second = processes.start("count");
-    const addedBySecond = (): number =>
-      processes.having("added").filter(({ pid }) => pid === second.pid).length;
-    await expect.poll(addedBySecond).toBeGreaterThan(5);
-    first.kill("SIGSTOP");
-    await expect(SharedEngine.start(directory)).rejects.toMatchObject({
-      code: "DATA_DIR_LOCKED",
-      message: expect.stringMatching(
-        new RegExp(`process ${first.pid} \\(node shared-worker.mjs\\) has .* is not responding`),
-      ),
-    });
-    first.kill("SIGCONT");
-    const before = addedBySecond();
-    await expect.poll(addedBySecond).toBeGreaterThan(before + 5);
-    for (const child of [first, second]) expect(await ended(child, "SIGTERM")).toBe(0);
-    const { acknowledged, stored } = await counted();
-    expect(stored).toBeGreaterThanOrEqual(acknowledged);
-    expect(stored).toBeLessThanOrEqual(acknowledged + processes.having("unknown").length);
-  });
+  it.skipIf(process.platform !== "linux")(
+    "wait for a suspended host instead of taking over (needs /proc)",
+    async () => {
+      const first = processes.start("count");
+      await expect.poll(() => processes.added).toBeGreaterThan(5);
+      const second = processes.start("count");
+      const addedBySecond = (): number =>
+        processes.having("added").filter(({ pid }) => pid === second.pid).length;
+      await expect.poll(addedBySecond).toBeGreaterThan(5);
+      first.kill("SIGSTOP");
+      await expect(SharedEngine.start(directory)).rejects.toMatchObject({
+        code: "DATA_DIR_LOCKED",
+        message: expect.stringMatching(
+          new RegExp(`process ${first.pid} \\(node shared-worker.mjs\\) has .* is not responding`),
+        ),
+      });
+      first.kill("SIGCONT");
+      const before = addedBySecond();
+      await expect.poll(addedBySecond).toBeGreaterThan(before + 5);
+      for (const child of [first, second]) expect(await ended(child, "SIGTERM")).toBe(0);
+      const { acknowledged, stored } = await counted();
+      expect(stored).toBeGreaterThanOrEqual(acknowledged);
+      expect(stored).toBeLessThanOrEqual(acknowledged + processes.having("unknown").length);
+    },
+  );
 
   it("are notified when their host is suspended and when it resumes", async () => {
     const host = processes.start("read", "stay");

@@ -221,6 +221,22 @@ export const storageMutations = [
     tests: ["packages/d-engine/src/shared/handover.test.ts"],
   },
   {
+    name: "joined-commands-split",
+    breaks: "a crash keeps all deferred renewals or none",
+    file: "packages/storage/src/log/batch-queue.ts",
+    find: "this.#openRun, isJoined)",
+    replace: "this.#openRun)",
+    tests: ["packages/storage/src/log/batch-queue.test.ts"],
+  },
+  {
+    name: "resting-holder-ignores-contender",
+    breaks: "a resting holder keeps its lock against another machine",
+    file: "packages/storage/src/node/lock-heartbeat.ts",
+    find: "names?.some(isNew) !== false",
+    replace: "names === undefined",
+    tests: ["packages/storage/src/node/lock-heartbeat.test.ts"],
+  },
+  {
     name: "silent-close-is-death",
     breaks: "a holder that is out of file descriptors keeps the lock",
     file: "packages/storage/src/node/lock-inquiry.ts",
