@@ -26,3 +26,4 @@ export {
   LocalFrameReader,
   LocalFrameWriter,
 } from "./local-frames.js";
+export { carriesTurnClaim, type TurnClaim, turnClaimOf, withTurnClaim } from "./turn-claim.js";

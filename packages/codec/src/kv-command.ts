@@ -207,6 +207,8 @@ export interface TxnResult {
   readonly succeeded: boolean;
   /** One result per executed operation, in order. */
   readonly results: readonly TxnOperationResult[];
+  /** The transaction has failed and has waited for its turn (rule: turns). @internal */
+  readonly retryNow?: true;
 }
 
 export type TxnOperationResult =

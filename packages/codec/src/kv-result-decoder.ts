@@ -58,6 +58,7 @@ interface TxnResultDraft {
   readonly kind: "txn";
   succeeded: boolean;
   readonly results: TxnOperationResult[];
+  retryNow?: true;
 }
 
 interface LeaseResultDraft {
@@ -90,8 +91,11 @@ function readTxnResult(reader: Reader, txn: TxnResultDraft, depth: number): void
       const outer = reader.enter("TxnResult.results");
       txn.results.push(readOperationResult(reader, depth));
       reader.leave(outer);
+    } else if (tag === 0x18) {
+      if (reader.flag("TxnResult.retry_now")) txn.retryNow = true;
+      else delete txn.retryNow;
     } else {
-      reader.skipUnknown("TxnResult", tag, tag >>> 3 <= 2);
+      reader.skipUnknown("TxnResult", tag, tag >>> 3 <= 3);
     }
   }
 }

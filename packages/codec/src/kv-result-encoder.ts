@@ -87,7 +87,7 @@ function txnResultSize(txn: TxnResult, depth: number): number {
   if (depth > TXN_DEPTH_BOUND) {
     throw new CodecError("TxnResult", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   }
-  let size = flagSize(txn.succeeded);
+  let size = flagSize(txn.succeeded) + (txn.retryNow ? 2 : 0);
   for (const result of txn.results) size += delimitedSize(operationResultSize(result, depth));
   return size;
 }
@@ -100,6 +100,7 @@ function writeTxnResult(writer: Writer, tag: number, txn: TxnResult): void {
     writeOperationResult(writer, result);
     writer.close(item);
   }
+  if (txn.retryNow) writeFlag(writer, 0x18, true);
   writer.close(message);
 }
 

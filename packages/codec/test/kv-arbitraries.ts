@@ -186,11 +186,15 @@ function txnResult(depth: number): fc.Arbitrary<Extract<CommandResult, { readonl
     deleted,
     rangeResult,
   );
-  return fc.record({
-    kind: fc.constant("txn" as const),
-    succeeded: fc.boolean(),
-    results: fc.array(depth === 0 ? simple : fc.oneof(simple, txnResult(depth - 1)), short),
-  });
+  return fc.record(
+    {
+      kind: fc.constant("txn" as const),
+      succeeded: fc.boolean(),
+      results: fc.array(depth === 0 ? simple : fc.oneof(simple, txnResult(depth - 1)), short),
+      retryNow: fc.constant(true as const),
+    },
+    { requiredKeys: ["kind", "succeeded", "results"] },
+  );
 }
 
 export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(

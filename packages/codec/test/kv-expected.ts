@@ -245,8 +245,12 @@ function expectedSelection(
   return { selection: { sortTarget, ...Object.fromEntries(bounds) } };
 }
 
-function expectedTxnResult({ succeeded, results }: kv.TxnResult): TxnResult {
-  return { succeeded, results: results.map(expectedOperationResult) };
+function expectedTxnResult({ succeeded, results, retryNow }: kv.TxnResult): TxnResult {
+  return {
+    succeeded,
+    results: results.map(expectedOperationResult),
+    ...(retryNow && { retryNow }),
+  };
 }
 
 function expectedOperationResult({ result }: kv.TxnOperationResult): TxnOperationResult {

@@ -184,6 +184,7 @@ function resultInit(result: CommandResult | ExchangeResult): Result {
 function txnResultInit(txn: TxnResult): MessageInitShape<typeof kv.TxnResultSchema> {
   return {
     succeeded: txn.succeeded,
+    retryNow: txn.retryNow === true,
     results: txn.results.map((result) => ({ result: operationResultInit(result) })),
   };
 }

@@ -31,4 +31,5 @@ export { inTurn } from "./records/update-turns.js";
 export { type MeasuredSchedule, measureSchedules } from "./schedule/measure-schedules.js";
 export { RUN_OUTCOMES } from "./schedule/run-totals.js";
 export type { Attempt, CommitPart } from "./transact/attempt.js";
+export { Turn } from "./transact/turn.js";
 export { checkIn } from "./validate/validator.js";

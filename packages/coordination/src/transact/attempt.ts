@@ -35,6 +35,7 @@ import type {
   TransactionRange,
   TransactionRangeOptions,
 } from "./transaction.js";
+import type { Turn } from "./turn.js";
 
 export const isLimit = checkOf("a positive integer", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 1;
@@ -80,6 +81,7 @@ export interface CommitPart {
 export class Attempt implements Transaction {
   readonly #client: CoordinationClient;
   readonly #bounds: () => CallOptions;
+  readonly #turn: Turn;
   readonly #reads: SnapshotReads;
   /** The last write to each key; `undefined` for a delete. They override `#cleared`. */
   readonly #writes = new Map<string, PutStep | undefined>();
@@ -88,7 +90,8 @@ export class Attempt implements Transaction {
   readonly #attached = new Map<string, CommitPart>();
   #isOver = false;
 
-  constructor(client: CoordinationClient, bounds: () => CallOptions) {
+  constructor(client: CoordinationClient, bounds: () => CallOptions, turn: Turn) {
+    this.#turn = turn;
     this.#client = client;
     this.#bounds = bounds;
     this.#reads = new SnapshotReads(client, bounds);
@@ -236,7 +239,7 @@ export class Attempt implements Transaction {
   }
 
   async #send(parts: TxnParts): Promise<boolean> {
-    return (await this.#client.txn().of(parts).commit(this.#bounds())).succeeded;
+    return (await this.#turn.commit(this.#client, parts, this.#bounds())).succeeded;
   }
 
   async #sendWithRoom(parts: Required<TxnParts>, refusal: EngineError): Promise<boolean> {

@@ -15,6 +15,7 @@ import { isClient } from "../recipe-checks.js";
 import { pausedMsOf, runningOn } from "../recipe-ports.js";
 import { Attempt } from "./attempt.js";
 import type { Transaction } from "./transaction.js";
+import { Turn } from "./turn.js";
 
 /** Options for `transact`. */
 export interface TransactOptions extends CallOptions {
@@ -35,7 +36,7 @@ const checkTransact = declareCall("transact", {
 export const TRANSACT_TIMEOUT_MS = 30_000;
 /** A commit that got only the rest of a short timeout would often have an unknown outcome. */
 const callMsMin = 2_000;
-/** The delay after a conflict is random, up to a ceiling that doubles between these two. */
+/** The delay after a conflict without a turn is random, up to a ceiling that doubles between these two. */
 const ceilingMs = { first: 2, max: 500 };
 
 /**
@@ -43,9 +44,10 @@ const ceilingMs = { first: 2, max: 500 };
  * together. If `work` throws, nothing is written.
  *
  * Transactions are serializable: they act as if they ran one after another. If something that
- * `work` has read changes before the commit, `work` runs again after a short, random delay. That
- * includes ranges, and keys that were missing. So `work` must have no side effects except through
- * `tx`. The retries end after `timeoutMs`, which is 30 seconds by default.
+ * `work` has read changes before the commit, `work` runs again. That includes ranges, and keys that
+ * were missing. Transactions that conflict take turns, so `work` also runs again if it would overtake
+ * one that is waiting. It must therefore have no side effects except through `tx`. The retries end
+ * after `timeoutMs`, which is 30 seconds by default.
  *
  * By default, a transaction may read 10,000 keys and write 10,000 keys; see the setting
  * `txnOperationsMax`. A range counts as two keys, whatever its size.
@@ -80,14 +82,22 @@ export async function transact<T>(
     ...(given !== undefined && { timeoutMs: Math.max(callMsMin, deadlineMs - clock.nowMs()) }),
   });
   return await runningOn(client, async () => {
-    for (let attempts = 1; ; attempts++) {
-      signal?.throwIfAborted();
-      const done = await runAttempt(new Attempt(client, bounds), work, signal);
-      if (done !== undefined) return done.result;
-      const ceiling = Math.min(ceilingMs.max, ceilingMs.first * 2 ** (attempts - 1));
-      const delayMs = ceiling * spread(clock.nowMs() + conflictsOf(client));
-      if (nowMs() + delayMs >= deadlineMs) throw tooManyConflicts(attempts, timeoutMs);
-      await sleep(clock, delayMs, { signal });
+    const turn = new Turn(client);
+    try {
+      for (let attempts = 1, delays = 0; ; attempts++) {
+        signal?.throwIfAborted();
+        turn.beginAttempt();
+        const done = await runAttempt(new Attempt(client, bounds, turn), work, signal);
+        if (done !== undefined) return done.result;
+        const ceiling = turn.retryNow
+          ? 0
+          : Math.min(ceilingMs.max, ceilingMs.first * 2 ** delays++);
+        const delayMs = ceiling * spread(clock.nowMs() + conflictsOf(client));
+        if (nowMs() + delayMs >= deadlineMs) throw tooManyConflicts(attempts, timeoutMs);
+        if (!turn.retryNow) await sleep(clock, delayMs, { signal });
+      }
+    } finally {
+      turn.end();
     }
   });
 }

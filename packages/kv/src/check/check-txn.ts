@@ -1,4 +1,5 @@
 import { TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
+import { carriesTurnClaim } from "@d-engine/codec/internal";
 import { assertNever } from "@d-engine/core";
 import { compareBytes } from "../compare-bytes.js";
 import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.js";
@@ -67,7 +68,7 @@ function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLi
   }
   for (const compare of txn.compares) {
     checkSpan(compare, limits);
-    checkValue("value of a compare", compare.value.length, limits);
+    if (!carriesTurnClaim(compare)) checkValue("value of a compare", compare.value.length, limits);
   }
   for (const operation of txn.success) checkOperation(operation, depth, counts, limits);
   for (const operation of txn.failure) checkOperation(operation, depth, counts, limits);

@@ -1,4 +1,5 @@
-import type { WriteCommand } from "@d-engine/codec";
+import type { TxnCommand, WriteCommand } from "@d-engine/codec";
+import { carriesTurnClaim } from "@d-engine/codec/internal";
 import {
   BASIC_LEVEL,
   ETCD_LEVEL,
@@ -25,6 +26,8 @@ export interface CommandDemands {
   readonly expiryOrCount?: true;
   /** All members must support the `unlimited` flag. Omitted if false. */
   readonly unlimited?: true;
+  /** The command, if it is a transaction that takes turns (rule: turns). @internal */
+  readonly inTurn?: WriteCommand & TxnCommand;
 }
 
 export const NO_DEMANDS: CommandDemands = Object.freeze({
@@ -44,7 +47,12 @@ export function demandsOf(command: WriteCommand): CommandDemands {
   const rules = rulesOf(command);
   const level = rules.level(command);
   const stamp = rules.needsStamp(command);
-  const demands = { stamp, level, keepLease: level >= KEEP_LEASE_LEVEL, etcd: level >= ETCD_LEVEL };
+  const flags = { stamp, level, keepLease: level >= KEEP_LEASE_LEVEL, etcd: level >= ETCD_LEVEL };
+  const takesTurns =
+    command.kind === "txn" &&
+    command.compares.some(carriesTurnClaim) &&
+    command.failure.every(({ kind }) => kind === "range");
+  const demands = takesTurns ? { ...flags, inTurn: command } : flags;
   if (command.kind === "leaseKeepAlive") return { ...demands, isRenewal: true };
   if (level === ETCD_PARITY_LEVEL) return { ...demands, unlimited: true };
   return level === EXPIRY_LEVEL ? { ...demands, expiryOrCount: true } : demands;

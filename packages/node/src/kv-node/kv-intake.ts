@@ -22,6 +22,7 @@ export interface KvIntakeDriver {
 export interface KvProposal {
   readonly command: Uint8Array;
   readonly admission: Admission;
+  readonly inTurn: CommandDemands["inTurn"];
 }
 
 /**
@@ -128,11 +129,12 @@ export class KvIntake {
     throw level === EXCHANGE_LEVEL ? new EngineError("VERSION_MISMATCH", refusal.message) : refusal;
   }
 
-  #stampedIf({ stamp, isRenewal }: CommandDemands, command: Uint8Array): KvProposal {
-    if (!stamp) return { command, admission: "normal" };
+  #stampedIf({ stamp, isRenewal, inTurn }: CommandDemands, command: Uint8Array): KvProposal {
+    if (!stamp) return { command, admission: "normal", inTurn };
     return {
       command: appendStamp(this.#stamped, command, this.#driver.time.nowMs()),
       admission: isRenewal ? "renewal" : "normal",
+      inTurn,
     };
   }
 

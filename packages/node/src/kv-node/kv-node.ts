@@ -5,6 +5,7 @@ import {
   decodeKvQuery,
   encodeKvWrite,
   encodePut,
+  encodeWriteCommand,
   type KvQuery,
   type KvQueryResult,
   keyToString,
@@ -59,6 +60,7 @@ import { getAll, PART, type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { MaintenanceCommand } from "./timed-store.js";
+import { FAILED, TurnQueue } from "./turn-queue.js";
 import { UrgentExpiry } from "./urgent-expiry.js";
 import { WaitingExchanges } from "./waiting-exchanges.js";
 import { WallClockExpiry } from "./wall-clock-expiry.js";
@@ -102,6 +104,8 @@ export class KvNode implements LocalNode {
   readonly waiting: WaitingExchanges;
   /** @internal */
   readonly deferred: DeferredRenewals;
+  /** @internal */
+  readonly turns: TurnQueue;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #releases: EarlyReleases;
@@ -148,6 +152,8 @@ export class KvNode implements LocalNode {
       holdFiles: () => store.paged.forest.space.pin.hold(),
     });
     this.waiting = this.#startWaiting();
+    this.turns = new TurnQueue(driver.time.clock, driver.options.requestTimeoutMs);
+    void driver.closed.then(() => this.turns.clear());
     store.onAuthChanged = () => {
       this.#watches.reviewReaders();
       guard?.review();
@@ -444,9 +450,40 @@ export class KvNode implements LocalNode {
         : undefined;
       return released ?? this.driver.propose(command, finishPlain, options);
     }
+    if (proposal.inTurn !== undefined) return this.#proposeInTurn(proposal, finish, options);
+    return this.#proposeAndFollow(proposal, finish, options);
+  }
+
+  #proposeAndFollow<T>(
+    proposal: KvProposal,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions | undefined,
+  ): Promise<T> {
     const result = this.#propose(proposal, finish, options);
     if (this.waiting.size > 0) this.waiting.follow(proposal.command);
     return result;
+  }
+
+  #proposeInTurn<T>(
+    proposal: KvProposal,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions | undefined,
+  ): Promise<T> {
+    // `finish` must see results before the next write, so a response that may be held has none.
+    let finished: { readonly result: T } | undefined;
+    const finishSucceeded = (outcome: WriteOutcome): WriteOutcome => {
+      if (!outcome.succeeded) return { ...outcome, detail: FAILED };
+      finished = { result: finish(outcome) };
+      return outcome;
+    };
+    return this.turns
+      .commit(proposal.inTurn!, options, (substitute) => {
+        if (substitute === undefined)
+          return this.#proposeAndFollow(proposal, finishSucceeded, options);
+        const command = encodeWriteCommand(this.#maintenanceSlab, substitute);
+        return this.#write(command, finishSucceeded, options, false);
+      })
+      .then((outcome) => (finished === undefined ? finish(outcome) : finished.result));
   }
 
   #wait(

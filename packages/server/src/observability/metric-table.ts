@@ -294,6 +294,12 @@ export const METRICS: readonly MetricRow[] = [
   counter("workers_turned_away_total", "workers that could not wait, because 10,000 did", (r) => {
     return r.waitingWorkers?.turnedAway ?? 0;
   }),
+  gauge("transactions_waiting", "transactions that wait at this node for their turn", (r) => {
+    return r.waitingTransactions?.size ?? 0;
+  }),
+  counter("transactions_turned_away_total", "conflicting transactions that got no turn", (r) => {
+    return r.waitingTransactions?.turnedAway ?? 0;
+  }),
   gauge("watches", "open watches", ({ watch }) => watch.watches),
   gauge("watches_behind", "watches that are still catching up", (r) => r.watch.watchesBehind),
   counter(

@@ -47,6 +47,7 @@ export interface NodeReading {
   readonly standbyRenewals?: number;
   readonly deferredRenewals?: number;
   readonly waitingWorkers?: { readonly size: number; readonly turnedAway: number };
+  readonly waitingTransactions?: { readonly size: number; readonly turnedAway: number };
   /** The number of limits that differ between members. */
   readonly differingLimits?: number;
   /** Set if scheduled backups are on. */
@@ -118,6 +119,7 @@ export function readNode(
     standbyRenewals: node.standbyRenewals,
     deferredRenewals: node.deferred.count,
     waitingWorkers: { size: node.waiting.size, turnedAway: node.waiting.turnedAway },
+    waitingTransactions: { size: node.turns.size, turnedAway: node.turns.turnedAway },
     integrity: node.integrity,
     differingLimits: node.limitWarnings.length,
     ...(backups && { backups: { ...backups.report(), ...backups.counters } }),

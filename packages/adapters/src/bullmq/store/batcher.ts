@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import { AbstractKvClient, isFull, systemClock } from "@d-engine/client/internal";
-import { internalsOf, isPassing, runningOn, spread } from "@d-engine/coordination/internal";
+import { internalsOf, isPassing, runningOn, spread, Turn } from "@d-engine/coordination/internal";
 import { type Clock, EngineError, invariant, isEngineError, sleep } from "@d-engine/core";
 import { usingReserve } from "@d-engine/jobs/internal";
 import type { QueueKeys } from "../queue-keys.js";
@@ -126,8 +126,9 @@ export class Batcher {
     while (this.#pending.length > 0) {
       const batch = this.#pending.slice(0, suspects > 0 ? 1 : batchMax.changes);
       suspects = Math.max(0, suspects - 1);
+      const turn = new Turn(this.client);
       try {
-        await this.#commitWithRetries(batch);
+        await this.#commitWithRetries(batch, turn);
         for (const { settle } of batch) settle?.();
       } catch (error) {
         if (batch.length > 1 && isRefusal(error)) {
@@ -141,6 +142,8 @@ export class Batcher {
           continue;
         }
         for (const { reject } of batch) reject(error);
+      } finally {
+        turn.end();
       }
       this.#pending.splice(0, batch.length);
       this.cache.shrink();
@@ -152,7 +155,7 @@ export class Batcher {
   }
 
   /** May shorten `batch`. The operations that it drops stay pending. */
-  async #commitWithRetries(batch: Pending[]): Promise<void> {
+  async #commitWithRetries(batch: Pending[], turn: Turn): Promise<void> {
     const { cache, clock } = this;
     const { standby } = internalsOf(this.client);
     // Time in which the host is starting or busy does not count.
@@ -163,11 +166,12 @@ export class Batcher {
     let stale: Read[] = [];
     for (let conflicts = 0; ; conflicts++) {
       let failure: unknown;
+      turn.beginAttempt();
       try {
         const attempt = { store: this, cache, clock, conflicts, refusal, round: ++this.#round };
         await this.#load(stale);
         const draft = await this.#prepare(batch, attempt);
-        if (isSnapshotRead(draft) || (await commit(this.client, draft, reserve))) return;
+        if (isSnapshotRead(draft) || (await commit(this.client, draft, reserve, turn))) return;
         stale = readsOf(draft);
       } catch (error) {
         if (!isPassing(error) || isRefusal(error) || mayHaveCommitted(error)) throw error;
@@ -176,7 +180,7 @@ export class Batcher {
       if (servedMs() >= deadlineMs && conflicts + 1 >= attemptsMin)
         throw failure ?? tooManyConflicts(conflicts + 1);
       // The first conflict usually means only that the cache was out of date.
-      if (conflicts === 0) continue;
+      if (conflicts === 0 || turn.retryNow) continue;
       await sleep(clock, Math.min(retryDelayMsMax, 2 ** conflicts) * spread(clock.nowMs()));
     }
   }

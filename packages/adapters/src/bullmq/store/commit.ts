@@ -1,5 +1,6 @@
 import type { EngineClient, KeyRange, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
 import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
+import type { Turn } from "@d-engine/coordination/internal";
 import { type EngineError, isEngineError } from "@d-engine/core";
 import { sessionOf } from "@d-engine/jobs/internal";
 import { removeSpan } from "../../remove-all.js";
@@ -15,15 +16,16 @@ export async function commit(
   client: EngineClient,
   draft: Draft,
   reserve: TxnCondition | undefined,
+  turn: Turn,
 ): Promise<boolean> {
   for (const hook of draft.beforeCommit) hook();
   let isWhole = true;
   let result: TxnResult;
   try {
-    result = await send(client, draft, reserve, isWhole).catch((error: unknown) => {
+    result = await send(client, draft, reserve, turn, isWhole).catch((error: unknown) => {
       if (draft.deletedRanges.length === 0 || !isTooLarge(error)) throw error;
       isWhole = false;
-      return send(client, draft, reserve, isWhole);
+      return send(client, draft, reserve, turn, isWhole);
     });
   } catch (error) {
     if (isFull(error)) for (const hook of draft.whenFull) hook();
@@ -45,6 +47,7 @@ function send(
   client: EngineClient,
   draft: Draft,
   reserve: TxnCondition | undefined,
+  turn: Turn,
   withRanges: boolean,
 ): Promise<TxnResult> {
   const steps: TxnStep[] = draft.fetches.map(({ key }) => ({ kind: "range", keys: key }));
@@ -56,7 +59,7 @@ function send(
     steps.push({ kind: "range", keys, ...shape });
   }
   const parts = txnParts(reserve ? [...draft.conditions, reserve] : draft.conditions, steps);
-  return sessionOf(client).use((session) => session.txn().of(parts).commit());
+  return sessionOf(client).use((session) => turn.commit(session, parts));
 }
 
 /** Never rejects, because the draft has taken effect and must not run again. */

@@ -1,3 +1,4 @@
+import { type TurnClaim, withTurnClaim } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
@@ -19,6 +20,8 @@ const checkCommit = declareOptions<CallOptions>("commit", CALL_CHECKS);
 export interface TxnResult extends TxnBranch {
   /** The store revision after the transaction. All of its changes share one revision. */
   readonly revision: number;
+  /** The transaction had a claim, has failed, and has waited for its turn. @internal */
+  readonly retryNow?: true;
 }
 
 /**
@@ -36,6 +39,7 @@ export interface TxnResult extends TxnBranch {
 export class Txn {
   readonly #port: KvPort;
   readonly #parts: Required<TxnParts>;
+  #claim: TurnClaim | undefined;
 
   constructor(port: KvPort, parts: TxnParts = {}) {
     this.#port = port;
@@ -61,13 +65,15 @@ export class Txn {
   /** Runs the transaction as one write. Resolves once it is durable on a majority and applied. */
   async commit(options?: CallOptions): Promise<TxnResult> {
     checkCommit(options);
-    const command = txnCommand(this.#parts, this.#port.dateShiftMs);
+    const plain = txnCommand(this.#parts, this.#port.dateShiftMs);
+    const command = this.#claim === undefined ? plain : withTurnClaim(plain, this.#claim);
     const { revision, detail } = await this.#port.execute(command, options);
     if (detail?.kind !== "txn") {
       throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
         outcome: "unknown",
       });
     }
+    if (detail.retryNow) return { succeeded: false, results: [], revision, retryNow: true };
     const rereads = hasCutOffRange(command, detail)
       ? await rereadCutOffRanges(this.#port, command, { result: detail, revision }, options)
       : undefined;
@@ -76,11 +82,14 @@ export class Txn {
 
   /**
    * Returns a transaction of `parts` on the same client. They are validated only by `commit`, which
-   * saves callers that commit right away from converting them twice.
+   * saves callers that commit right away from converting them twice. With `claim`, the transaction
+   * takes turns with others (rule: turns).
    * @internal
    */
-  of(parts: TxnParts): Txn {
-    return new Txn(this.#port, parts);
+  of(parts: TxnParts, claim?: TurnClaim): Txn {
+    const txn = new Txn(this.#port, parts);
+    txn.#claim = claim;
+    return txn;
   }
 
   #with(added: TxnParts): Txn {

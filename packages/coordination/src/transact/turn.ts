@@ -1,0 +1,79 @@
+import { randomInt } from "node:crypto";
+import type { CallOptions, TxnCondition, TxnResult } from "@d-engine/client";
+import { AbstractKvClient, type TxnParts } from "@d-engine/client/internal";
+import type { Clock } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { internalsOf } from "../recipe-ports.js";
+
+/**
+ * Commits the attempts of one loop that reads, compares and retries, so that the loop takes turns
+ * with others on the same keys (rule: turns). A commit may fail although its conditions hold.
+ */
+export class Turn {
+  /** Whether the leader has made the last commit wait, so that the loop should not back off. */
+  retryNow = false;
+  readonly #clock: Clock;
+  readonly #owner: number;
+  readonly #serial: number;
+  #startMs = 0;
+  /** Set while the leader keeps other transactions waiting for the next commit. */
+  #awaited: { readonly client: CoordinationClient; readonly parts: TxnParts } | undefined;
+
+  constructor(client: CoordinationClient) {
+    this.#clock = AbstractKvClient.clockOf(client);
+    const store = (internalsOf(client).storeKey ?? client) as object;
+    if (!owners.has(store)) owners.set(store, nextNumber(this.#clock));
+    this.#owner = owners.get(store)!;
+    this.#serial = nextNumber(this.#clock);
+  }
+
+  /** Call before the first read of each attempt. */
+  beginAttempt(): void {
+    this.retryNow = false;
+    this.#startMs = this.#clock.nowMs();
+  }
+
+  /**
+   * Commits `parts` through `client`, which may be a session. The `else` steps may only read, and a
+   * leader that gives turns leaves out their results.
+   */
+  async commit(
+    client: CoordinationClient,
+    parts: TxnParts,
+    options?: CallOptions,
+  ): Promise<TxnResult> {
+    const attemptMs = this.#clock.nowMs() - this.#startMs;
+    const claim = { owner: this.#owner, serial: this.#serial, attemptMs };
+    this.#awaited = undefined;
+    const result = await client.txn().of(parts, claim).commit(options);
+    this.retryNow = result.retryNow === true;
+    if (this.retryNow) this.#awaited = { client, parts };
+    return result;
+  }
+
+  /** Call when the loop ends. Gives an unused turn back, with a commit that has no steps. */
+  end(): void {
+    if (this.#awaited === undefined) return;
+    const { client, parts } = this.#awaited;
+    const carrier = parts.if!.filter(canCarryClaim).slice(0, 1);
+    // If this fails, the turn expires.
+    this.commit(client, { if: carrier }).catch(() => undefined);
+  }
+}
+
+function canCarryClaim(condition: TxnCondition): boolean {
+  return !("value" in condition);
+}
+
+const owners = new WeakMap<object, number>();
+const lastNumbers = new WeakMap<Clock, number>();
+
+/** Returns a 32-bit number that other processes are unlikely to use. A collision only costs a turn. */
+function nextNumber(clock: Clock): number {
+  // Only real clocks have a date shift. A simulation must be repeatable, so it uses the time.
+  const last =
+    lastNumbers.get(clock) ?? (clock.dateShiftMs ? randomInt(2 ** 32) : clock.nowMs() * 1e6);
+  const next = (last + 1) >>> 0;
+  lastNumbers.set(clock, next);
+  return next;
+}
