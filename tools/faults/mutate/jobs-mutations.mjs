@@ -15,8 +15,8 @@ export const jobsMutations = [
     name: "bullmq-reserve-not-used",
     breaks: "a full store drains",
     file: "packages/adapters/src/bullmq/store/batcher.ts",
-    find: "commit(this.client, draft, reserve)",
-    replace: "commit(this.client, draft, reserve && undefined)",
+    find: "commit(this.client, draft, reserve, turn)",
+    replace: "commit(this.client, draft, reserve && undefined, turn)",
     tests: ["packages/adapters/src/bullmq/limits.test.ts"],
   },
   {
