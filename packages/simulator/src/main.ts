@@ -3,11 +3,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Focus, PLANS, runCampaign, type SeedOutcome, serveSeeds } from "./campaign.js";
+import { type Focus, PLANS, runCampaign, runSeed, type SeedOutcome } from "./campaign.js";
 import { findNondeterminism, neverReached } from "./campaign-verdict.js";
 import { Coverage } from "./cluster/coverage.js";
 import { failureReport, planSummary } from "./report.js";
 import { runPlan } from "./run-plan.js";
+import { serveSeeds } from "./seed-workers.js";
 import type { Plan } from "./swarm/plan.js";
 import { shrinkPlan } from "./swarm/shrink-plan.js";
 
@@ -62,7 +63,7 @@ async function main(): Promise<number> {
   }
   const focus = focusOf(values.focus);
   if (values.worker) {
-    serveSeeds(focus);
+    serveSeeds((seed) => runSeed(seed, focus));
     return 0;
   }
   const events = values.events === undefined ? undefined : count("--events", values.events);

@@ -37,6 +37,7 @@ export const SHADOWING_MANIFESTS = [
   "bench",
   "tools",
   "tools/faults",
+  "tools/faults/applications",
   "tools/faults/chaos",
   "tools/faults/crash-test",
 ].map((folder) => `${folder}/package.json`);

@@ -1,0 +1,74 @@
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { option, printReport, progress, ROOT, runTool, UsageError } from "@d-engine/harness";
+import { runInWorkers } from "@d-engine/simulator/internal";
+import { drawPlan } from "./plan.js";
+import { type RunOutcome, runPlan } from "./run.js";
+import { RULES } from "./scene.js";
+import { sharing } from "./system/loader.js";
+
+await runTool({
+  name: "applications",
+  about: `Runs random programs that share a directory on a simulated machine, under deploys, kills, blocks and
+suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
+  options: {
+    seed: option.seed("the first seed"),
+    seeds: option.integer("number of seeds", 200),
+    jobs: option.integer("number of seeds that run at once", 2),
+    lib: option.path("the lib/ to run, instead of this checkout's", undefined),
+    beside: option.path("a lib/ that half of the processes run instead", undefined),
+    rules: option.text("A,B", "judge only these promises"),
+    trace: option.flag("run only the first seed, and print what happens"),
+    isolated: option.flag("with --trace, give each thread its own copy of every module"),
+    json: option.json,
+  },
+  async main({ seed, seeds, jobs, lib, beside, rules, trace, isolated, json }) {
+    const libs = [lib ?? join(ROOT, "lib"), ...(beside === undefined ? [] : [beside])];
+    const judged = rules?.split(",") ?? RULES;
+    const unknown = judged.find((rule) => !RULES.some((known) => known === rule));
+    if (unknown !== undefined)
+      throw new UsageError(`--rules must name some of ${RULES.join(", ")}, got "${unknown}"`);
+    const counts: Record<string, number> = {};
+    const seedsBreaking: Record<string, number> = {};
+    const violations: string[] = [];
+    const hashes = new Map<number, string>();
+    let simulatedHours = 0;
+    const onOutcome = (outcome: RunOutcome): void => {
+      hashes.set(outcome.seed, outcome.hash);
+      simulatedHours += outcome.simulatedMs / 3_600_000;
+      for (const [what, count] of Object.entries(outcome.counts))
+        counts[what] = (counts[what] ?? 0) + count;
+      for (const { rule, message } of outcome.findings.filter((one) => judged.includes(one.rule))) {
+        seedsBreaking[rule] = (seedsBreaking[rule] ?? 0) + 1;
+        violations.push(`seed ${outcome.seed} breaks ${rule}: ${message}`);
+      }
+      if (hashes.size % 1_000 === 0)
+        progress(`${hashes.size} seeds, ${violations.length} findings`);
+    };
+    if (trace) {
+      sharing.isEnabled = !isolated;
+      const plan = drawPlan(seed);
+      progress(JSON.stringify(plan));
+      onOutcome(await runPlan(plan, libs, progress));
+    } else {
+      let next = seed;
+      await runInWorkers({
+        jobs,
+        workerScript: fileURLToPath(new URL("worker.js", import.meta.url)),
+        args: libs,
+        next: () => (next < seed + seeds ? next++ : undefined),
+        onOutcome,
+      });
+    }
+    const lastHash = hashes.get(Math.max(...hashes.keys()));
+    const report = {
+      seeds: hashes.size,
+      simulatedHours,
+      lastHash,
+      counts,
+      seedsBreaking,
+      violations,
+    };
+    return printReport(report, json);
+  },
+});

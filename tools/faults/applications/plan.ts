@@ -1,0 +1,143 @@
+import { Prng } from "@d-engine/simulator/internal";
+import type { SharedConfig } from "d-engine";
+import type { MachineTraits } from "./system/machine.js";
+
+export const TASKS = [
+  "writes",
+  "reads",
+  "updates",
+  "locks",
+  "leader",
+  "worker",
+  "schedule",
+] as const;
+export type TaskName = (typeof TASKS)[number];
+
+/** A program that a supervisor keeps running. */
+export interface Program {
+  readonly settings: Omit<SharedConfig, "dataDir">;
+  readonly tasks: readonly TaskName[];
+  readonly startMs: number;
+}
+
+/** The index of a program, or whichever process is the host. */
+export type Target = number | "host";
+
+export interface Fault {
+  readonly kind: "kill" | "stop" | "block" | "suspend" | "failSync" | "exhaust";
+  readonly target: Target;
+  /** How long the fault lasts, or how long the supervisor waits before it starts the program again. */
+  readonly durationMs: number;
+}
+
+export type Action =
+  | Fault
+  /** Starts a new process, and stops the old one `durationMs` later. */
+  | { readonly kind: "deploy"; readonly target: Target; readonly durationMs: number }
+  | { readonly kind: "stopAll" | "killAll"; readonly durationMs: number }
+  /** All processes update one record or counter without a pause. */
+  | { readonly kind: "contest"; readonly subject: "record" | "counter" }
+  /** A process writes just after thousands of keys have expired. */
+  | { readonly kind: "backlog"; readonly target: Target };
+
+/** A fault that strikes at a system call, and so in the middle of a start, a takeover or a stop. */
+export interface Ambush extends Fault {
+  readonly afterCalls: number;
+}
+
+export interface PlannedEvent {
+  readonly atMs: number;
+  readonly action: Action;
+  /** The processes begin to write this long before the action. */
+  readonly leadMs: number;
+  readonly ambush: Ambush | undefined;
+}
+
+export interface Plan {
+  readonly seed: number;
+  readonly traits: MachineTraits;
+  readonly dataDir: string;
+  readonly programs: readonly Program[];
+  readonly events: readonly PlannedEvent[];
+  /** Whether the run ends with an idle minute, in which the disk must rest. */
+  readonly rests: boolean;
+}
+
+/** Draws a machine, the programs that share a directory on it, and what happens to them. */
+export function drawPlan(seed: number): Plan {
+  const random = new Prng(seed);
+  const programs = Array.from({ length: random.between(2, 4) }, (_, at) => drawProgram(random, at));
+  let atMs = random.logUniform(5, 1_500);
+  const events = Array.from({ length: random.between(1, 5) }, (_, at) => {
+    if (at > 0) atMs += random.logUniform(20, 8_000);
+    return drawEvent(random, atMs, programs.length);
+  });
+  return {
+    seed,
+    traits: drawTraits(random),
+    // The long path does not fit in a socket's address.
+    dataDir: random.chance(0.1) ? `/${"d".repeat(random.between(60, 140))}` : "/data",
+    programs,
+    events,
+    rests: random.chance(0.15),
+  };
+}
+
+function drawTraits(random: Prng): MachineTraits {
+  const platform = random.chance(0.8) ? "linux" : "darwin";
+  return {
+    platform,
+    hasFlock: random.chance(0.7),
+    sharesNetwork: platform === "darwin" || random.chance(0.7),
+    holdsSockets: random.chance(0.9),
+    backlog: platform === "darwin" ? 128 : 511,
+    callbackMs: random.logUniform(0.01, 0.2),
+    syncMs: random.logUniform(0.1, 10),
+    wakeUpMs: random.logUniform(0.02, 2),
+    preemption: random.pick([0, 0, 0.002, 0.02]),
+  };
+}
+
+function drawProgram(random: Prng, index: number): Program {
+  const settings = {
+    inThread: random.chance(0.15),
+    mayHost: index === 0 || random.chance(0.9),
+    exactlyOnce: random.chance(0.92),
+  };
+  const tasks = TASKS.filter((task) => random.chance(task === "writes" ? 0.8 : 0.35));
+  return { settings, tasks, startMs: random.logUniform(0.1, 500) };
+}
+
+function drawEvent(random: Prng, atMs: number, programs: number): PlannedEvent {
+  const action = drawAction(random, programs);
+  const changesProcesses = /kill|stop|deploy/.test(action.kind);
+  const afterCalls = Math.floor(random.logUniform(1, 300));
+  const ambush =
+    changesProcesses && random.chance(0.5)
+      ? { ...drawFault(random, programs), target: random.below(programs), afterCalls }
+      : undefined;
+  return { atMs, action, leadMs: random.logUniform(0.1, 30), ambush };
+}
+
+function drawAction(random: Prng, programs: number): Action {
+  const weights = { fault: 60, deploy: 20, stopAll: 4, killAll: 3, contest: 8, backlog: 0.5 };
+  const kind = random.weighted(weights);
+  if (kind === "fault") return drawFault(random, programs);
+  if (kind === "contest") return { kind, subject: random.pick(["record", "counter"]) };
+  const durationMs = random.logUniform(1, 3_000);
+  if (kind === "stopAll" || kind === "killAll") return { kind, durationMs };
+  const target = drawTarget(random, programs);
+  return kind === "deploy" ? { kind, target, durationMs } : { kind, target };
+}
+
+function drawFault(random: Prng, programs: number): Fault {
+  const weights = { kill: 8, stop: 6, block: 7, suspend: 3, failSync: 1, exhaust: 1 };
+  const kind = random.weighted(weights);
+  const outlastsTimeouts = (kind === "block" || kind === "suspend") && random.chance(0.6);
+  const durationMs = outlastsTimeouts ? random.uniform(4_000, 35_000) : random.logUniform(1, 4_000);
+  return { kind, target: drawTarget(random, programs), durationMs };
+}
+
+function drawTarget(random: Prng, programs: number): Target {
+  return random.chance(0.6) ? "host" : random.below(programs);
+}

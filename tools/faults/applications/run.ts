@@ -1,0 +1,199 @@
+import { Prng } from "@d-engine/simulator/internal";
+import type { AppProcess } from "./app-process.js";
+import { inflict, layAmbush } from "./faults.js";
+import type { Action, Plan, PlannedEvent, TaskName } from "./plan.js";
+import { type Finding, Scene } from "./scene.js";
+import { Supervisor } from "./supervisor.js";
+import { readHistory } from "./workloads/history.js";
+import { Jobs } from "./workloads/jobs.js";
+import { Locks } from "./workloads/locks.js";
+import { Reads } from "./workloads/reads.js";
+import { Updates } from "./workloads/updates.js";
+import { Writes } from "./workloads/writes.js";
+
+export interface RunOutcome {
+  readonly seed: number;
+  readonly findings: readonly Finding[];
+  readonly counts: Readonly<Record<string, number>>;
+  /** Equal for two runs only if their threads ran at the same times. */
+  readonly hash: string;
+  readonly simulatedMs: number;
+}
+
+/** Programs write densely for this long after an event. */
+const busyMs = 400;
+const ambushMs = 3_500;
+/** All that is left after the last trouble must end within this time. */
+const finishMs = 60_000;
+/** The engine has this long to come to rest, and must then rest for as long. */
+const restMs = 30_000;
+
+/** Runs a plan. Each process loads one of the builds in `libs`. `print` gets what happens. */
+export async function runPlan(
+  plan: Plan,
+  libs: readonly string[],
+  print?: (line: string) => void,
+): Promise<RunOutcome> {
+  const scene = new Scene(print);
+  const { world, findings, counts } = scene;
+  const run = new Run(scene, plan, libs);
+  const crash = (error: unknown): void =>
+    scene.report("crash", String(Object(error).stack ?? error));
+  process.on("unhandledRejection", crash);
+  await run.play().catch(crash);
+  process.off("unhandledRejection", crash);
+  run.clear();
+  return { seed: plan.seed, findings, counts, hash: world.trace.hash, simulatedMs: world.nowMs };
+}
+
+class Run {
+  readonly #scene: Scene;
+  readonly #plan: Plan;
+  readonly #supervisor: Supervisor;
+  readonly #writes: Writes;
+  readonly #reads: Reads;
+  readonly #updates: Updates;
+  readonly #locks: Locks;
+  readonly #jobs: Jobs;
+
+  constructor(scene: Scene, plan: Plan, libs: readonly string[]) {
+    this.#scene = scene;
+    this.#plan = plan;
+    this.#writes = new Writes(scene);
+    this.#reads = new Reads(scene, this.#writes);
+    this.#updates = new Updates(scene);
+    this.#locks = new Locks(scene);
+    this.#jobs = new Jobs(scene, () => this.#writes.addedJobs);
+    const tasks: Record<TaskName, (process: AppProcess) => Promise<void>> = {
+      writes: (process) => this.#writes.run(process),
+      reads: (process) => this.#reads.run(process),
+      updates: (process) => this.#updates.run(process),
+      locks: (process) => this.#locks.runLocks(process),
+      leader: (process) => this.#locks.runLeader(process),
+      worker: (process) => this.#jobs.runWorker(process),
+      schedule: (process) => this.#jobs.runSchedule(process),
+    };
+    this.#supervisor = new Supervisor(scene, plan, libs, new Prng(plan.seed, 1), (process) => {
+      for (const name of process.program.tasks) void tasks[name](process);
+    });
+  }
+
+  async play(): Promise<void> {
+    const scene = this.#scene;
+    const { world, troubles } = scene;
+    const supervisor = this.#supervisor;
+    for (const event of this.#plan.events) this.#schedule(event);
+    await world.run(this.#plan.events.at(-1)!.atMs + ambushMs);
+    const unsettled = () => (supervisor.isSettled ? undefined : "not all programs are running");
+    if (!(await this.#await("progress", unsettled))) return;
+    await world.run(Math.max(world.nowMs, troubles.endMs));
+    // Each program makes its calls once more.
+    for (const process of supervisor.living) process.stir();
+    await world.run(world.nowMs + 100);
+    scene.isQuiet = true;
+    if (!(await this.#await("progress", () => this.#unfinished))) return;
+    if (this.#plan.rests) await this.#checkRest();
+    if (!(await this.#audit())) return;
+    supervisor.stop();
+    await this.#await("stop", () => [...supervisor.living].map(({ name }) => `${name} runs`)[0]);
+  }
+
+  /** Ends the remaining processes. */
+  clear(): void {
+    for (const process of this.#supervisor.machine.processes.values()) process.kill();
+  }
+
+  get #unfinished(): string | undefined {
+    for (const { name, pending } of this.#supervisor.living)
+      for (const { what } of pending) return `${name} is waiting for ${what}`;
+    return this.#reads.unfinished ?? this.#locks.unfinished ?? this.#jobs.unfinished;
+  }
+
+  #schedule({ atMs, leadMs, action, ambush }: PlannedEvent): void {
+    const scene = this.#scene;
+    const supervisor = this.#supervisor;
+    scene.world.scheduleAt(atMs - leadMs, () => {
+      scene.busyUntilMs = atMs + busyMs;
+      for (const process of supervisor.living) process.stir();
+    });
+    scene.world.scheduleAt(atMs, () => {
+      if (ambush !== undefined) {
+        const target = this.#plan.programs[ambush.target as number];
+        const lift = layAmbush(supervisor, ({ program }) => program === target, ambush);
+        scene.world.schedule(ambushMs - 1, lift);
+      }
+      this.#act(action);
+    });
+  }
+
+  #act(action: Action): void {
+    const supervisor = this.#supervisor;
+    const living = [...supervisor.living];
+    if (action.kind === "contest") {
+      this.#updates.startContest(
+        living.filter(({ isActive }) => isActive),
+        action.subject,
+      );
+      return;
+    }
+    if (!("target" in action)) {
+      const fault = { ...action, kind: action.kind === "stopAll" ? "stop" : "kill" } as const;
+      for (const process of living) inflict(supervisor, process, fault);
+      return;
+    }
+    const process = supervisor.find(action.target);
+    if (process === undefined) return;
+    if (action.kind === "backlog") {
+      process.tell(() => process.isActive && this.#writes.afterBacklog(process));
+    } else if (action.kind === "deploy") {
+      this.#scene.count("deploy");
+      supervisor.replace(process, 0);
+      this.#scene.world.schedule(action.durationMs, () => process.stop());
+    } else inflict(supervisor, process, action);
+  }
+
+  async #checkRest(): Promise<void> {
+    const scene = this.#scene;
+    const { machine } = this.#supervisor;
+    await scene.world.run(scene.world.nowMs + restMs);
+    machine.onDiskWrite = ({ path }) => scene.report("rest", `idle programs write ${path}`);
+    await scene.world.run(scene.world.nowMs + restMs);
+    machine.onDiskWrite = undefined;
+    scene.count("rests");
+  }
+
+  /** Starts one more process, which reads the store, and checks all calls against it. */
+  #audit(): Promise<boolean> {
+    let isDone = false;
+    this.#supervisor.spawn(
+      { settings: { mayHost: true }, tasks: [], startMs: 0 },
+      async (process) => {
+        const history = await readHistory(process.client);
+        this.#reads.check(history, this.#writes.check(history));
+        await this.#updates.check(process);
+        isDone = true;
+      },
+    );
+    return this.#await("progress", () =>
+      isDone ? undefined : "a new process cannot read the store",
+    );
+  }
+
+  /** Runs until `unfinished` returns nothing. Reports its text if that takes too long without troubles. */
+  async #await(rule: Finding["rule"], unfinished: () => string | undefined): Promise<boolean> {
+    const { world, troubles } = this.#scene;
+    const sinceMs = world.nowMs;
+    for (let what = unfinished(); what !== undefined; what = unfinished()) {
+      // A vacancy that never ends must not excuse the wait forever.
+      if (
+        troubles.calmMs(sinceMs, world.nowMs) > finishMs ||
+        world.nowMs - sinceMs > 5 * finishMs
+      ) {
+        this.#scene.report(rule, what);
+        return false;
+      }
+      await world.run(world.nowMs + 500);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,61 @@
+import asyncHooks from "node:async_hooks";
+import crypto from "node:crypto";
+import { EventEmitter } from "node:events";
+import { partial, systemError } from "./system-error.js";
+import type { Thread } from "./thread.js";
+
+export const osModule = partial("node:os", {
+  hostname: () => "machine",
+  tmpdir: () => "/tmp",
+  totalmem: () => 2 ** 33,
+  uptime: () => 1_000,
+  networkInterfaces: () => ({}),
+});
+
+/** Returns `node:crypto` with the seeded random numbers of a process. */
+export function cryptoModule({ process: { random } }: Thread) {
+  const randomBytes = (count: number): Buffer => Buffer.from(random.bytes(count));
+  const { createHash, createHmac, timingSafeEqual } = crypto;
+  return partial("node:crypto", {
+    createHash,
+    createHmac,
+    timingSafeEqual,
+    randomBytes,
+    randomInt: (bound: number) => random.below(bound),
+    randomUUID: () =>
+      randomBytes(16)
+        .toString("hex")
+        .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-"),
+  });
+}
+
+/** Returns `node:async_hooks`. A storage that stayed enabled would slow down all later runs. */
+export function asyncHooksModule(thread: Thread) {
+  class AsyncLocalStorage extends asyncHooks.AsyncLocalStorage<unknown> {
+    constructor() {
+      super();
+      thread.cleanups.add(() => this.disable());
+    }
+  }
+  return { ...asyncHooks, AsyncLocalStorage };
+}
+
+/** Returns `node:child_process`, which can only run `flock` on an inherited descriptor. */
+export function childProcessModule(thread: Thread) {
+  const { process } = thread;
+  const spawn = (_program: "flock", _args: unknown, { stdio }: { readonly stdio: unknown[] }) => {
+    const child = new EventEmitter();
+    const file = process.descriptors.get(Number(stdio[3]))!;
+    const { hasFlock } = process.machine.traits;
+    if (hasFlock) file.inode.lockedBy ??= file;
+    const code = file.inode.lockedBy === file ? 0 : 1;
+    thread.holds += 1;
+    thread.deliver(thread.nowMs + 2, () => {
+      thread.holds -= 1;
+      if (hasFlock) child.emit("close", code);
+      else child.emit("error", systemError("ENOENT", "spawn"));
+    });
+    return child;
+  };
+  return partial("node:child_process", { spawn });
+}

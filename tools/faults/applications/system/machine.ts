@@ -1,0 +1,51 @@
+import type { Prng, World } from "@d-engine/simulator/internal";
+import { Files, type Inode } from "./files.js";
+import { SimulatedProcess } from "./process.js";
+import type { SimulatedServer } from "./server.js";
+
+export interface MachineTraits {
+  readonly platform: "linux" | "darwin";
+  /** Whether a directory can be locked with `flock`. */
+  readonly hasFlock: boolean;
+  /** False if each process has a network namespace of its own, as in containers. */
+  readonly sharesNetwork: boolean;
+  /** False if sockets can be created only in `/tmp`. */
+  readonly holdsSockets: boolean;
+  /** How many connections may wait to be accepted. */
+  readonly backlog: number;
+  /** The time for one callback, one sync and, at most, for waking a thread. */
+  readonly callbackMs: number;
+  readonly syncMs: number;
+  readonly wakeUpMs: number;
+  /** The probability that a thread loses the CPU for a while at a system call. */
+  readonly preemption: number;
+}
+
+/** A machine with files, sockets and processes, which run a build of d-engine unchanged. */
+export class Machine {
+  readonly world: World;
+  readonly traits: MachineTraits;
+  readonly files = new Files();
+  /** The listeners on ports and abstract sockets. */
+  readonly listeners = new Map<string, SimulatedServer>();
+  /** The living processes, by pid. */
+  readonly processes = new Map<number, SimulatedProcess>();
+  /** Called when a file or directory is changed or synced. */
+  onDiskWrite: ((inode: Inode) => void) | undefined;
+  onOpenForWriting: ((process: SimulatedProcess, path: string) => void) | undefined;
+  readonly #random: Prng;
+  #lastPid = 100;
+
+  constructor(world: World, traits: MachineTraits, random: Prng) {
+    this.world = world;
+    this.traits = traits;
+    this.#random = random;
+  }
+
+  /** Starts a process. It exits at once unless the caller gives its thread something to do. */
+  spawn(): SimulatedProcess {
+    const process = new SimulatedProcess(this, ++this.#lastPid, this.#random.split("process"));
+    this.processes.set(process.pid, process);
+    return process;
+  }
+}

@@ -1,0 +1,93 @@
+import { EventEmitter } from "node:events";
+import { asyncHooksModule, childProcessModule, cryptoModule, osModule } from "./builtins.js";
+import { fsModule } from "./fs-module.js";
+import { GLOBALS } from "./globals.js";
+import { requireFrom, runText } from "./loader.js";
+import { netModule } from "./server.js";
+import { partial, systemError } from "./system-error.js";
+import type { Thread } from "./thread.js";
+import { timers } from "./timers.js";
+import { type WorkerContext, workerModule } from "./workers.js";
+
+/** The state of Node.js in one simulated thread. Its built-in modules lead to the simulated machine. */
+export class Runtime {
+  readonly global: object = Object.create(globalThis, Object.getOwnPropertyDescriptors(GLOBALS));
+  readonly process: EventEmitter;
+  /** The exports of the modules that this thread does not share with others. */
+  readonly modules = new Map<unknown, object>();
+  readonly #thread: Thread;
+  readonly #worker: WorkerContext | undefined;
+  readonly #builtins = new Map<string, object>();
+
+  constructor(thread: Thread, worker: WorkerContext | undefined) {
+    this.#thread = thread;
+    this.#worker = worker;
+    this.process = processOf(thread, worker);
+  }
+
+  builtin(name: string): object {
+    const module = this.#builtins.get(name) ?? this.#create(name);
+    this.#builtins.set(name, module);
+    return module;
+  }
+
+  #create(name: string): object {
+    const thread = this.#thread;
+    switch (name) {
+      case "fs":
+        return fsModule(thread, this.#worker?.closesFilesAtEnd === true);
+      case "net":
+        return netModule(thread);
+      case "worker_threads":
+        return workerModule(thread, this.#worker);
+      case "child_process":
+        return childProcessModule(thread);
+      case "async_hooks":
+        return asyncHooksModule(thread);
+      case "crypto":
+        return cryptoModule(thread);
+      case "os":
+        return osModule;
+      case "timers":
+        return timers;
+      case "process":
+        return this.process;
+      case "vm":
+        return { runInThisContext: (source: string) => runText(`return ${source}`) };
+      case "module":
+        return {
+          createRequire: (file: string) => requireFrom(String(file).replace("file://", "")),
+        };
+      default:
+        return partial(`node:${name}`, {});
+    }
+  }
+}
+
+function processOf(thread: Thread, worker: WorkerContext | undefined): EventEmitter {
+  const { machine, pid } = thread.process;
+  const emitter = new EventEmitter();
+  return Object.assign(emitter, {
+    pid,
+    platform: machine.traits.platform,
+    versions: { node: "20.0.0" },
+    version: "v20.0.0",
+    env: {},
+    argv: ["node", "main.js"],
+    argv0: "node",
+    title: "node",
+    execArgv: [],
+    cwd: () => "/",
+    geteuid: () => 1_000,
+    nextTick: process.nextTick,
+    hrtime: { bigint: () => BigInt(Math.floor(thread.nowMs * 1e6)) },
+    uptime: () => thread.nowMs / 1_000,
+    cpuUsage: () => ({ user: 0, system: 0 }),
+    emitWarning: (warning: string | Error) =>
+      emitter.emit("warning", typeof warning === "string" ? new Error(warning) : warning),
+    exit: (code = 0) => (worker === undefined ? thread.process.exit() : worker.exit(code)),
+    kill(other: number, _signal: 0) {
+      if (!machine.processes.has(other)) throw systemError("ESRCH", "kill");
+    },
+  });
+}
