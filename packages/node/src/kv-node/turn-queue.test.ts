@@ -121,6 +121,49 @@ describe("A transaction that has the turn", () => {
   });
 });
 
+describe("A slow process beside a fast one", () => {
+  const [slow, fast] = [{ owner: 100, attemptMs: 10 }, { owner: 200 }];
+
+  /** Lets each of them wait for one turn. */
+  async function takeTurns(serial: number): Promise<void> {
+    await lose(serial, slow);
+    await commit(serial, fast);
+    await commit(serial, slow);
+    expect((await commit(serial, fast))()).toBe("succeeded");
+  }
+
+  it("holds up nothing after one turn", async () => {
+    await takeTurns(1);
+    expect(node.turns.size).toBe(0);
+  });
+
+  it("holds up nothing if it pauses between its transactions", async () => {
+    await takeTurns(1);
+    await clock.advance(40);
+    await takeTurns(2);
+    expect(node.turns.size).toBe(0);
+  });
+
+  it("keeps a position for its next transaction if it makes no pause", async () => {
+    await takeTurns(1);
+    await takeTurns(2);
+    const next = await commit(3, fast);
+    expect([next(), (await commit(3, slow))(), next()]).toEqual([
+      "pending",
+      "succeeded",
+      "retry now",
+    ]);
+  });
+
+  it("loses that position if the next transaction does not come", async () => {
+    await takeTurns(1);
+    await takeTurns(2);
+    const next = await commit(3, fast);
+    await clock.advance(35);
+    expect(next()).toBe("retry now");
+  });
+});
+
 describe("A held response", () => {
   it.each([
     [{}, 250],

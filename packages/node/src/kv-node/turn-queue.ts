@@ -8,7 +8,10 @@ import { conflict, footprintOf, invalidates, type TxnFootprint } from "./txn-foo
 /** A transaction that has failed its compares, and that its sender will retry. */
 interface Waiter {
   readonly owner: number;
-  readonly serial: number;
+  /** Missing while this only keeps a position for the owner's next transaction. */
+  serial: number | undefined;
+  /** Whether the owner began this transaction right after another one that had waited. */
+  readonly followsWaiter: boolean;
   /** Orders the queue. Conflicting waiters of one owner are in different rounds. */
   readonly round: number;
   footprint: TxnFootprint;
@@ -35,6 +38,8 @@ interface HeldResponse {
 const holdMsMax = 250;
 /** A retry may take three times as long as the failed attempt, plus the margin, up to the maximum. */
 const retryMs = { margin: 100, max: 2_000 };
+/** A transaction follows another without a pause if it comes within three attempts, plus this margin. */
+const followMarginMs = 5;
 /** Further transactions yield without joining the queue. Their senders back off. */
 const waitersMax = { ofOwner: 64, inAll: 1_024 };
 
@@ -50,6 +55,8 @@ export class TurnQueue {
   readonly #defaultTimeoutMs: number;
   /** Sorted by round, and then by arrival. */
   readonly #waiters: Waiter[] = [];
+  /** For the owners whose transactions have just waited, until when a next one follows without a pause. */
+  readonly #followsUntilMs = new Map<number, number>();
   #proposed = 0;
   #settled = 0;
 
@@ -83,6 +90,7 @@ export class TurnQueue {
         // A transaction that fails in its turn conflicts with writes that take no turns.
         const isDone = outcome.succeeded || waiter?.hasTurn || txn.success.length === 0;
         if (!isDone) return this.#wait(txn, outcome, holdUntilMs, options?.signal);
+        if (waiter !== undefined && outcome.succeeded) this.#expectNext(waiter, turnClaimOf(txn));
         this.#leave(waiter);
         return outcome;
       },
@@ -101,15 +109,37 @@ export class TurnQueue {
 
   /** Finds the waiter whose next attempt has arrived. It stays until that attempt has settled. */
   #returning(txn: TxnCommand): Waiter | undefined {
-    const waiter = this.#find(turnClaimOf(txn));
+    const claim = turnClaimOf(txn);
+    const waiter = this.#find(claim) ?? this.#find({ owner: claim.owner, serial: undefined });
     if (waiter === undefined) return undefined;
+    const footprint = footprintOf(txn);
+    if (waiter.serial === undefined && !conflict(waiter.footprint, footprint)) return undefined;
     this.#stopWaiting(waiter);
-    waiter.footprint = footprintOf(txn);
+    waiter.serial = claim.serial;
+    waiter.footprint = footprint;
     waiter.blocker = undefined;
     return waiter;
   }
 
-  #find({ owner, serial }: TurnClaim): Waiter | undefined {
+  /**
+   * A slow process that updates without a pause keeps a position for its next transaction. Otherwise a
+   * fast one would commit many times while that transaction is on its way.
+   */
+  #expectNext({ owner, footprint, followsWaiter }: Waiter, { attemptMs }: TurnClaim): void {
+    const nowMs = this.#clock.nowMs();
+    const withinMs = Math.min(3 * attemptMs + followMarginMs, holdMsMax);
+    for (const [other, untilMs] of this.#followsUntilMs)
+      if (untilMs < nowMs) this.#followsUntilMs.delete(other);
+    this.#followsUntilMs.set(owner, nowMs + withinMs);
+    if (!followsWaiter) return;
+    const rivals = this.#waiters.filter((one) => conflict(one.footprint, footprint));
+    const own = rivals.filter((one) => one.owner === owner);
+    if (own.length > 1 || own.length === rivals.length) return;
+    const next = this.#join({ owner, serial: undefined, attemptMs }, footprint);
+    if (next !== undefined) next.timer = this.#clock.setTimer(withinMs, () => this.#leave(next));
+  }
+
+  #find({ owner, serial }: Pick<Waiter, "owner" | "serial">): Waiter | undefined {
     return this.#waiters.find((one) => one.serial === serial && one.owner === owner);
   }
 
@@ -158,7 +188,10 @@ export class TurnQueue {
   }
 
   /** Rounds give each process the same share, however many transactions it runs at once. */
-  #join({ owner, serial, attemptMs }: TurnClaim, footprint: TxnFootprint): Waiter | undefined {
+  #join(
+    { owner, serial, attemptMs }: Omit<TurnClaim, "serial"> & Pick<Waiter, "serial">,
+    footprint: TxnFootprint,
+  ): Waiter | undefined {
     const waiters = this.#waiters;
     const own = waiters.filter((one) => one.owner === owner);
     const isFull = own.length >= waitersMax.ofOwner || waiters.length >= waitersMax.inAll;
@@ -169,8 +202,9 @@ export class TurnQueue {
     const isRival = (one: Waiter): boolean => conflict(one.footprint, footprint);
     const before = own.reverse().find(isRival) ?? waiters.find(isRival) ?? waiters[0];
     const round = (before?.round ?? 0) + 1;
+    const followsWaiter = this.#clock.nowMs() <= (this.#followsUntilMs.get(owner) ?? -1);
     const waiter: Waiter = {
-      ...{ owner, serial, round, footprint, hasTurn: false, hasLeft: false },
+      ...{ owner, serial, followsWaiter, round, footprint, hasTurn: false, hasLeft: false },
       ...{ held: undefined, timer: undefined, blocker: undefined },
     };
     const next = waiters.findIndex((one) => one.round > round);
