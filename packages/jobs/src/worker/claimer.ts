@@ -1,5 +1,6 @@
 import {
   type AbstractKvClient,
+  BLOCKED_MS_MAX,
   type Exchange,
   type Exchanged,
   exchange,
@@ -121,7 +122,8 @@ export class Claimer {
 
   /** Ends the attempts and claims up to `count` jobs, exactly once. */
   exchange(membership: Membership, ended: readonly EndedAttempt[], count: number): Promise<Traded> {
-    const options = { signal: membership.lease.lostCheaply };
+    // Giving up would cost the worker its lease and all its jobs, so this waits as long as the lease lasts.
+    const options = { signal: membership.lease.lostCheaply, timeoutMs: BLOCKED_MS_MAX };
     return this.#trade(membership, ended, count, 0, (command) =>
       this.#store.session.use((session) => exchange(session, command, options)),
     );
