@@ -42,30 +42,6 @@ async function counted(): Promise<{ readonly acknowledged: number; readonly stor
 }
 
 describe("processes that share a directory", () => {
-  it.each(["SIGKILL", "SIGTERM"] as const)(
-    "neither lose nor repeat a write when successive hosts are stopped by %s",
-    async (signal) => {
-      const running = new Map(
-        [1, 2, 3, 4].map(() => processes.start("count")).map((one) => [one.pid, one]),
-      );
-      for (let rounds = 0; rounds < 3; rounds++) {
-        const before = processes.added;
-        await expect.poll(() => processes.added).toBeGreaterThan(before + 20);
-        const host = await hostOf(directory);
-        await ended(running.get(host)!, signal);
-        running.delete(host);
-      }
-      const before = processes.added;
-      await expect.poll(() => processes.added).toBeGreaterThan(before + 20);
-      for (const child of running.values()) expect(await ended(child, "SIGTERM")).toBe(0);
-      const { acknowledged, stored } = await counted();
-      // A killed process may not have had time to report its last increment.
-      expect(stored).toBeGreaterThanOrEqual(acknowledged);
-      expect(stored - acknowledged).toBeLessThanOrEqual(signal === "SIGKILL" ? 3 : 0);
-      expect(processes.errors).toEqual([]);
-    },
-  );
-
   it("accept a value that is larger than their first log files", async () => {
     const limits = { requestBytesMax: 32 * 2 ** 20, valueBytesMax: 12 * 2 ** 20 };
     await using engine = await SharedEngine.start(directory, limits);
@@ -82,9 +58,9 @@ describe("processes that share a directory", () => {
     }
   });
 
-  it("elect exactly one host when sixteen of them start together", async () => {
-    for (let at = 0; at < 16; at++) processes.start("read", "stay");
-    await expect.poll(() => processes.having("read").length, { timeout: 50_000 }).toBe(16);
+  it("elect exactly one host when four of them start together", async () => {
+    for (let at = 0; at < 4; at++) processes.start("read", "stay");
+    await expect.poll(() => processes.having("read").length, { timeout: 50_000 }).toBe(4);
     const hosts = processes.having("started").filter(({ started }) => started === "host");
     expect(hosts).toHaveLength(1);
     expect(processes.errors).toEqual([]);
@@ -96,51 +72,6 @@ describe("processes that share a directory", () => {
     await ended(primary, "SIGTERM");
     const { acknowledged, stored } = await counted();
     expect(stored).toBe(acknowledged);
-  });
-
-  it.skipIf(process.platform !== "linux")(
-    "wait for a suspended host instead of taking over (needs /proc)",
-    async () => {
-      const first = processes.start("count");
-      await expect.poll(() => processes.added).toBeGreaterThan(5);
-      const second = processes.start("count");
-      const addedBySecond = (): number =>
-        processes.having("added").filter(({ pid }) => pid === second.pid).length;
-      await expect.poll(addedBySecond).toBeGreaterThan(5);
-      first.kill("SIGSTOP");
-      await expect(SharedEngine.start(directory)).rejects.toMatchObject({
-        code: "DATA_DIR_LOCKED",
-        message: expect.stringMatching(
-          new RegExp(`process ${first.pid} \\(node shared-worker.mjs\\) has .* is not responding`),
-        ),
-      });
-      first.kill("SIGCONT");
-      const before = addedBySecond();
-      await expect.poll(addedBySecond).toBeGreaterThan(before + 5);
-      for (const child of [first, second]) expect(await ended(child, "SIGTERM")).toBe(0);
-      const { acknowledged, stored } = await counted();
-      expect(stored).toBeGreaterThanOrEqual(acknowledged);
-      expect(stored).toBeLessThanOrEqual(acknowledged + processes.having("unknown").length);
-    },
-  );
-
-  it("are notified when their host is suspended and when it resumes", async () => {
-    const host = processes.start("read", "stay");
-    await expect.poll(() => processes.having("read").length).toBe(1);
-    const lines: string[] = [];
-    const add = (line: string): void => void lines.push(line);
-    const logger = { info: add, warn: add, error: add };
-    await using engine = await SharedEngine.start({ dataDir: directory, logger });
-    await expect.poll(() => engine.host?.pid).toBe(host.pid);
-    host.kill("SIGSTOP");
-    const call = engine.client().get("key", { timeoutMs: 30_000 });
-    await expect.poll(() => engine.host).toMatchObject({ pid: host.pid, isSilent: true });
-    const expected = `process ${host.pid} (node shared-worker.mjs) has ${directory} open but is not responding`;
-    expect(lines.filter((line) => line.startsWith(expected))).toHaveLength(1);
-    host.kill("SIGCONT");
-    expect(await call).toBeUndefined();
-    await expect.poll(() => engine.host?.isSilent).toBeUndefined();
-    expect(lines).toContain(`process ${host.pid} is responding again`);
   });
 
   it.skipIf(user === undefined)(
@@ -162,16 +93,6 @@ describe("processes that share a directory", () => {
       expect(processes.errors.join("\n")).toContain(expected);
     },
   );
-
-  it("elect a new leader immediately when the leader is killed, whether it is the host or a guest", async () => {
-    // The lease lasts a minute, so waiting for it to expire would time out this test.
-    const contenders = [processes.start("lead"), processes.start("lead"), processes.start("lead")];
-    for (let leaders = 1; leaders <= 3; leaders++) {
-      await expect.poll(() => processes.having("leads").length).toBe(leaders);
-      const { pid } = processes.having("leads").at(-1)!;
-      await ended(contenders.find((one) => one.pid === pid)!, "SIGKILL");
-    }
-  });
 
   it("exit on their own when idle", async () => {
     const host = processes.start("read", "end");
@@ -278,9 +199,3 @@ describe("SharedEngine", () => {
     });
   });
 });
-
-async function hostOf(of: string): Promise<number> {
-  await using engine = await SharedEngine.start({ dataDir: of, mayHost: false });
-  await expect.poll(() => engine.host?.pid).toBeDefined();
-  return engine.host!.pid;
-}

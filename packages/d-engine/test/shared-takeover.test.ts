@@ -1,13 +1,10 @@
-import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { RemoteClient } from "@d-engine/client";
 import { acquireLock } from "@d-engine/coordination";
-import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { EngineProcess } from "../../../tools/faults/chaos/ownership/engine-process.js";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
@@ -33,23 +30,6 @@ async function expectProgress(processes: SharedProcesses): Promise<void> {
   const before = processes.added;
   await expect.poll(() => processes.added, { timeout: 40_000 }).toBeGreaterThan(before + 10);
 }
-
-/** A guest waits 30 s before it gives up on an old host, so it waits beside the other tests. */
-let refusedByOldHost: Promise<unknown>;
-beforeAll(async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), "d-engine-old-"));
-  mkdirSync(join(dataDir, "lock"));
-  // Imitate the lock socket, which is all that version 0.1.0 exposes.
-  const old = createServer((socket) => socket.on("error", () => undefined).write("4242\nheld\n"));
-  await once(old.listen(join(dataDir, "lock", "0".repeat(16))), "listening");
-  const guest = new EngineProcess({ dataDir });
-  refusedByOldHost = guest.call("start").catch((error: unknown) => error);
-  return async () => {
-    await guest.end("kill");
-    old.close();
-    rmSync(dataDir, { recursive: true, force: true });
-  };
-});
 
 describe("the process that takes over as host of a shared directory", () => {
   it("takes over on a full disk, identifies itself, and resumes writing when space is freed", async ({
@@ -183,14 +163,5 @@ describe("processes of different versions that share a directory", () => {
     await expect(read).rejects.toMatchObject({ outcome: "rejected" });
     writeFileSync(path, readable);
     expect(await older.client().getString("key", { timeoutMs: 30_000 })).toBe("value");
-  });
-
-  it("report a host that is too old to accept guest processes", async () => {
-    expect(await refusedByOldHost).toMatchObject({
-      code: "DATA_DIR_LOCKED",
-      message: expect.stringMatching(
-        /^process 4242 .*cannot share it: stop that process, or upgrade it/,
-      ),
-    });
   });
 });

@@ -1,11 +1,11 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { acquireLock } from "@d-engine/coordination";
-import { describe, expect, it, onTestFailed } from "vitest";
+import { freePort } from "@d-engine/harness";
+import { describe, expect, it } from "vitest";
 import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.js";
 import { runCli } from "../src/cli/run-cli.js";
-import { SharedEngine } from "../src/index.js";
-import { keptLines } from "./backup-tools.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
 import { scratchFolder } from "./engine-processes.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
@@ -28,43 +28,6 @@ async function status(dataDir: string, ...more: readonly string[]) {
 
 describe("a guest", () => {
   skipAllIf(isWindows, "suspends processes with SIGSTOP");
-
-  it("waits for a successor that gets no CPU time, and keeps its locks", async () => {
-    const dataDir = join(scratchFolder(), "data");
-    await using processes = new SharedProcesses(dataDir, small);
-    const [host, successor] = [await startIdle(processes), await startIdle(processes)];
-    const { lines, logger } = keptLines();
-    onTestFailed(() => console.error(lines, processes.errors, successor.signalCode));
-    await using guest = await SharedEngine.start(dataDir, {
-      logger,
-      mayHost: false,
-      requestTimeoutMs: 2_500,
-    });
-    const client = guest.client();
-    // A stall of this process for a third of the TTL can cost the lock, so leave room for a busy machine.
-    const lock = await acquireLock(client, "l", { ttlMs: 6_000 });
-
-    successor.kill("SIGSTOP");
-    await ended(host, "SIGKILL");
-    const waitFor = (timeoutMs: number) => failure(client.get("key", { timeoutMs }));
-    const who = `process ${successor.pid} (shared-worker.mjs) is taking over ${dataDir}`;
-    const timedOut = { outcome: "rejected", message: expect.stringContaining(who) };
-    await expect.poll(() => waitFor(100)).toMatchObject(timedOut);
-    // More writes than may be in flight, so that some of them wait in the queue.
-    const puts = Array.from({ length: 1_100 }, (_, at) => client.put(`key/${at}`, ""));
-    const streams = [client.watch("key").ready(), client.watchMembership().next()];
-    const calls = Promise.allSettled([
-      ...puts,
-      ...streams,
-      client.get("key"),
-      guest.admin.status(),
-    ]);
-    expect(await waitFor(6_500)).toMatchObject(timedOut);
-    successor.kill("SIGCONT");
-
-    expect((await calls).filter(({ status }) => status === "rejected")).toEqual([]);
-    await lock.put("key", "still held");
-  });
 
   it("names the host's process and the directory in errors and in status", async () => {
     const dataDir = join(scratchFolder(), "data");
@@ -95,6 +58,10 @@ describe("a guest", () => {
     expect(shown).toContain(silent);
     expect(JSON.parse(await status(dataDir, "--json")).host).toMatchObject({ pid: host.pid });
 
+    // Linux shows that the host is stopped, so even the default timeout counts.
+    if (process.platform === "linux")
+      expect(await failure(client.get("key"))).toMatchObject({ outcome: "rejected" });
+
     session.abandon();
     await ended(host, "SIGKILL");
     // This call has the default timeout, which counts because no process may take over.
@@ -103,4 +70,13 @@ describe("a guest", () => {
     });
     expect(await status(dataDir)).toContain(`no process has ${dataDir} open`);
   });
+});
+
+it("stops promising guests that a listening node is alone once another has joined", async () => {
+  const [dataDir, listen] = [scratchFolder(), `127.0.0.1:${await freePort()}`];
+  await using _first = await EmbeddedEngine.start(dataDir, { ...small, listen });
+  expect(existsSync(join(dataDir, "lock/alone"))).toBe(true);
+  const joining = { ...small, nodeId: 2, listen: `127.0.0.1:${await freePort()}`, join: [listen] };
+  await using _second = await EmbeddedEngine.start(scratchFolder(), joining);
+  expect(existsSync(join(dataDir, "lock/alone"))).toBe(false);
 });

@@ -40,14 +40,6 @@ async function write(client) {
   }
 }
 
-async function blockOnceKeyExists(client) {
-  while ((await client.get("key")) === undefined) await pause(20);
-  // The write of the key is answered first.
-  await pause(50);
-  fs.writeSync(1, `${JSON.stringify({ pid: process.pid, blocks: true })}\n`);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15_000);
-}
-
 let brake;
 
 /** Blocks each iteration of the event loop for a while, as loading a large store would. */
@@ -85,7 +77,6 @@ async function run() {
     if (task === "count") await count(client);
     if (task === "write") await write(client);
     if (task === "read") say({ read: (await client.getString("key")) ?? null });
-    if (task === "block") await blockOnceKeyExists(client);
     if (task === "lead") {
       void runAsLeader(
         client,

@@ -24,15 +24,16 @@ const pageFiles = "#page-files";
 /** Captures the global timers, which a test framework may replace after the import. */
 const eagerModules = /\/real-time\.cjs$/;
 
+const peers = peersOf(packages);
+/** Selects the imports that stay external. @param {string} specifier */
+const isForeign = (specifier) => isBuiltin(specifier) || peers.has(packageName(specifier));
+
 /** Bundles the built packages into `lib` if any changed since the last run. */
 export async function joinPackages() {
   await buildConsolePage();
   if (!isStale()) return;
   rmSync(lib, { recursive: true, force: true });
-  const peers = peersOf(packages);
-  /** @param {string} specifier */
-  const isForeign = (specifier) => isBuiltin(specifier) || peers.has(packageName(specifier));
-  const modules = await joinModules(isForeign);
+  const modules = await joinModules();
   // Imported lazily: loading the bundler takes longer than the staleness check.
   const { joinTypes } = await import("./join-types.mjs");
   const types = joinTypes(entriesOf(main, "types"), (specifier) =>
@@ -48,10 +49,10 @@ export async function joinPackages() {
 }
 
 /**
- * @param {(specifier: string) => boolean} isForeign selects the imports that stay external
+ * Bundles the code into `lib`, without the types and the console's page.
  * @returns {Promise<string[]>} the paths of all bundled modules
  */
-async function joinModules(isForeign) {
+export async function joinModules() {
   const { build } = await import("rolldown");
   const { linkModules } = await import("./link-modules.mjs");
   const { decodedDescriptors } = await import("./decoded-descriptors.mjs");

@@ -37,7 +37,7 @@ export class AppProcess {
   /** Set before the program's tasks begin. */
   library!: Library;
   client!: EngineClient;
-  #engine: SharedEngine | undefined;
+  engine: SharedEngine | undefined;
   /** Keeps the process alive, as its HTTP server would. */
   readonly #server: Handle;
   readonly #sleepers = new Set<() => void>();
@@ -79,10 +79,10 @@ export class AppProcess {
       const starting = this.library.SharedEngine.start(dataDir, { ...settings, logger });
       // Such a start fails if it finds no host, even during a takeover.
       const mayFail = () => settings.mayHost === false;
-      this.#engine = (await this.attempt("start", starting, { mayFail })).value;
-      if (this.#engine === undefined) return this.system.exit();
+      this.engine = (await this.attempt("start", starting, { mayFail })).value;
+      if (this.engine === undefined) return this.system.exit();
       if (this.state === "stopping") return this.#close();
-      this.client = this.#engine.client();
+      this.client = this.engine.client();
       this.#become("running");
       runTasks();
     });
@@ -93,7 +93,7 @@ export class AppProcess {
     this.tell(() => {
       if (this.state === "stopping") return;
       this.#become("stopping");
-      if (this.#engine !== undefined) void this.#close();
+      if (this.engine !== undefined) void this.#close();
     });
   }
 
@@ -160,9 +160,10 @@ export class AppProcess {
     this.scene.note(`${this.name}: ${text}`);
   }
 
-  #isExcused({ outcome }: EngineError, { sinceMs }: PendingCall): boolean {
+  #isExcused({ code, outcome }: EngineError, { sinceMs }: PendingCall): boolean {
     const { troubles, lastExitMs } = this.scene;
     if (this.state === "stopping" || troubles.excuseCall(sinceMs, this.nowMs)) return true;
+    if (code === "WAIT_TIMEOUT") return troubles.excuseLoss(this.system.pid, sinceMs, this.nowMs);
     // The host may have begun to stop some time before the call.
     const hostMayHaveChanged = troubles.calmMs(lastExitMs, sinceMs) < closeMsMax;
     return (
@@ -171,7 +172,7 @@ export class AppProcess {
   }
 
   async #close(): Promise<void> {
-    await this.attempt("close", this.#engine!.close(), { withinMs: closeMsMax });
+    await this.attempt("close", this.engine!.close(), { withinMs: closeMsMax });
     this.#server.isOpen = false;
     const { world, troubles } = this.scene;
     const closedMs = this.nowMs;

@@ -1,10 +1,10 @@
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { option, printReport, progress, ROOT, runTool, UsageError } from "@d-engine/harness";
+import { option, printReport, progress, runTool, UsageError } from "@d-engine/harness";
 import { runInWorkers } from "@d-engine/simulator/internal";
 import { drawPlan } from "./plan.js";
 import { type RunOutcome, runPlan } from "./run.js";
 import { RULES } from "./scene.js";
+import { LIB } from "./stage.js";
 import { sharing } from "./system/loader.js";
 
 await runTool({
@@ -23,7 +23,7 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
     json: option.json,
   },
   async main({ seed, seeds, jobs, lib, beside, rules, trace, isolated, json }) {
-    const libs = [lib ?? join(ROOT, "lib"), ...(beside === undefined ? [] : [beside])];
+    const libs = [lib ?? LIB, ...(beside === undefined ? [] : [beside])];
     const judged = rules?.split(",") ?? RULES;
     const unknown = judged.find((rule) => !RULES.some((known) => known === rule));
     if (unknown !== undefined)
@@ -54,7 +54,7 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
       let next = seed;
       await runInWorkers({
         jobs,
-        workerScript: fileURLToPath(new URL("worker.js", import.meta.url)),
+        workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
         args: libs,
         next: () => (next < seed + seeds ? next++ : undefined),
         onOutcome,

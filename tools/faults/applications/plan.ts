@@ -59,7 +59,7 @@ export interface Plan {
   readonly dataDir: string;
   readonly programs: readonly Program[];
   readonly events: readonly PlannedEvent[];
-  /** Whether the run ends with an idle minute, in which the disk must rest. */
+  /** Whether the run ends with idle minutes, in which the disk must come to rest. */
   readonly rests: boolean;
 }
 
@@ -79,7 +79,7 @@ export function drawPlan(seed: number): Plan {
     dataDir: random.chance(0.1) ? `/${"d".repeat(random.between(60, 140))}` : "/data",
     programs,
     events,
-    rests: random.chance(0.15),
+    rests: random.chance(0.04),
   };
 }
 

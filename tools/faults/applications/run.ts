@@ -25,8 +25,8 @@ const busyMs = 400;
 const ambushMs = 3_500;
 /** All that is left after the last trouble must end within this time. */
 const finishMs = 60_000;
-/** The engine has this long to come to rest, and must then rest for as long. */
-const restMs = 30_000;
+/** Idle sessions end within seven minutes. After that, the disk must rest. */
+const restMs = { from: 420_000, to: 480_000 };
 
 /** Runs a plan. Each process loads one of the builds in `libs`. `print` gets what happens. */
 export async function runPlan(
@@ -155,9 +155,10 @@ class Run {
   async #checkRest(): Promise<void> {
     const scene = this.#scene;
     const { machine } = this.#supervisor;
-    await scene.world.run(scene.world.nowMs + restMs);
+    const sinceMs = scene.world.nowMs;
+    await scene.world.run(sinceMs + restMs.from);
     machine.onDiskWrite = ({ path }) => scene.report("rest", `idle programs write ${path}`);
-    await scene.world.run(scene.world.nowMs + restMs);
+    await scene.world.run(sinceMs + restMs.to);
     machine.onDiskWrite = undefined;
     scene.count("rests");
   }

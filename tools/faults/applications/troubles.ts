@@ -50,7 +50,9 @@ export class Troubles {
   }
 
   #excuse(fromMs: number, toMs: number, counts: (trouble: Trouble) => boolean): boolean {
-    if (this.#troubledMs(fromMs, toMs, ({ kind }) => kind === "damage") > 0) return true;
+    const isDamage = (one: Trouble) =>
+      one.kind === "damage" && one.fromMs <= toMs && fromMs <= one.toMs;
+    if (this.#all.some(isDamage)) return true;
     return this.#troubledMs(fromMs, toMs, counts) >= harmlessMs;
   }
 

@@ -38,16 +38,19 @@ async function failureWith(copy, mutation) {
   const path = join(copy.root, mutation.file);
   const module = join(copy.root, mutation.file.replace(/\/src\/(.*)\.ts$/, "/dist/$1.js"));
   const [source, compiled] = [readFileSync(path, "utf8"), readFileSync(module, "utf8")];
+  const isSimulated = mutation.tests.some((test) => test.startsWith("tools/faults/applications/"));
   try {
     writeFileSync(path, applyMutation(source, mutation));
     const args = copy.compilerArgs([mutation.file]);
     execFileSync(process.execPath, args, { cwd: copy.root, stdio: ["ignore", 2, 2] });
     if (readFileSync(module, "utf8") === compiled)
       throw new Error(`${mutation.name} does not change the compiled ${mutation.file}`);
+    if (isSimulated) copy.bundle();
     return await firstFailure(copy, mutation.tests);
   } finally {
     writeFileSync(path, source);
     writeFileSync(module, compiled);
+    if (isSimulated) copy.bundle();
   }
 }
 

@@ -65,7 +65,7 @@ export const serverMutations = [
     file: "packages/d-engine/src/shared/process-directories.ts",
     find: "election.host.isPresent && isHonored()",
     replace: "false && isHonored()",
-    tests: ["packages/d-engine/test/blocked-host.test.ts"],
+    tests: ["tools/faults/applications/waiting.test.ts"],
   },
   {
     name: "alone-with-peers",
@@ -73,7 +73,7 @@ export const serverMutations = [
     file: "packages/server/src/local/standby/alone-marker.ts",
     find: "driver.subscribeMembership(update);",
     replace: "",
-    tests: ["packages/d-engine/test/blocked-host.test.ts"],
+    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
   },
   {
     name: "suspended-host-pauses-calls",
@@ -121,7 +121,7 @@ export const serverMutations = [
     file: "packages/server/src/local/host-socket.ts",
     find: "return this.#socket.close();",
     replace: "return this.removeName().then(() => this.#socket.close());",
-    tests: ["packages/d-engine/src/shared/handover.test.ts"],
+    tests: ["tools/faults/applications/takeover.test.ts"],
   },
   {
     name: "guests-share-the-clients-limit",

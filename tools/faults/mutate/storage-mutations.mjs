@@ -208,7 +208,7 @@ export const storageMutations = [
     file: "packages/storage/src/node/directory-lock.ts",
     find: "if (name !== id) held ??=",
     replace: "if (name > id) held ??=",
-    tests: ["packages/d-engine/src/shared/handover.test.ts"],
+    tests: ["tools/faults/applications/takeover.test.ts"],
   },
   {
     name: "holder-written-in-two-steps",
@@ -218,7 +218,7 @@ export const storageMutations = [
       "await files.writeFile(unfinished, text);\n" +
       "      await files.rename(unfinished, this.#path);",
     replace: "await files.writeFile(this.#path, text);",
-    tests: ["packages/d-engine/src/shared/handover.test.ts"],
+    tests: ["tools/faults/applications/takeover.test.ts"],
   },
   {
     name: "joined-commands-split",
@@ -252,7 +252,7 @@ export const storageMutations = [
       "await this.#listenFor(unfinished);\n" +
       "        await this.#system.files.rename(unfinished, this.pathOf(this.#name));",
     replace: "await this.#listenFor(this.pathOf(this.#name));",
-    tests: ["packages/d-engine/src/shared/handover.test.ts"],
+    tests: ["tools/faults/applications/takeover.test.ts"],
   },
   {
     name: "unfinished-socket-is-given-up",
@@ -260,7 +260,7 @@ export const storageMutations = [
     file: "packages/storage/src/node/named-socket.ts",
     find: "const attemptsMax = 20;",
     replace: "const attemptsMax = 1;",
-    tests: ["packages/d-engine/src/shared/handover.test.ts"],
+    tests: ["tools/faults/applications/takeover.test.ts"],
   },
   {
     name: "deleted-log-acknowledged",

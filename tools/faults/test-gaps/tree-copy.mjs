@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import {
   constants,
   cpSync,
@@ -71,6 +72,13 @@ export class TreeCopy {
       return project;
     });
     return ["node_modules/typescript/bin/tsc", "--build", "--force", ...projects];
+  }
+
+  /** Bundles `dist` into `lib`, which simulated applications run. */
+  bundle() {
+    const script =
+      'import("./tools/build/one-package/join-packages.mjs").then((m) => m.joinModules())';
+    execFileSync(process.execPath, ["--eval", script], { cwd: this.root, stdio: ["ignore", 2, 2] });
   }
 
   /** @param {string} scope */

@@ -6,7 +6,7 @@ import { ThreadedEngine } from "../thread/threaded-engine.js";
 import { engineSettingsOf } from "./engine-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
-/** The dependencies of `HostElection`, which the handover tests replace with a model. */
+/** The dependencies of `HostElection`, which tests replace. */
 export interface ElectionDeps {
   readonly clock: Clock;
   startEngine(

@@ -9,7 +9,7 @@ import { nodeClock } from "./node-clock.js";
 
 /**
  * Files, sockets, time and randomness for a process that shares a directory with others. Production
- * uses `localSystem`; the handover tests run the same code on a model of several processes.
+ * uses `localSystem`, and tests replace parts of it.
  */
 export interface LocalSystem {
   readonly pid: number;

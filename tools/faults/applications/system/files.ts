@@ -2,9 +2,9 @@ import type { SimulatedProcess } from "./process.js";
 import type { SimulatedServer } from "./server.js";
 import { systemError } from "./system-error.js";
 
-export type FileKind = "file" | "directory" | "socket";
+export type FileKind = "file" | "directory" | "socket" | "link";
 
-/** A file, directory or socket. It has at most one name. */
+/** A file, directory, socket or symbolic link. It has at most one name. */
 export class Inode {
   readonly number: number;
   readonly kind: FileKind;
@@ -14,6 +14,8 @@ export class Inode {
   name = "";
   changedMs: number;
   size = 0;
+  /** The absolute path that a link leads to. */
+  target: string | undefined;
   /** The listener of a socket, until that closes. */
   server: SimulatedServer | undefined;
   /** The open file that holds the `flock`. */
@@ -89,7 +91,7 @@ export class Files {
     return inode;
   }
 
-  /** Resolves an absolute path, as `process` sees it. */
+  /** Resolves an absolute path, as `process` sees it. A link at its end is not followed. */
   find(process: SimulatedProcess, path: string): Inode | undefined {
     const names = path.split("/");
     let inode: Inode | undefined = this.#root;
@@ -98,8 +100,10 @@ export class Files {
       inode = process.descriptors.get(Number(names[4]))?.inode;
       at = 5;
     }
-    for (; at < names.length && inode !== undefined; at++)
-      if (names[at] !== "") inode = inode.children.get(names[at]!);
+    for (; at < names.length && inode !== undefined; at++) {
+      if (inode.target !== undefined) inode = this.find(process, inode.target);
+      if (names[at] !== "") inode = inode?.children.get(names[at]!);
+    }
     return inode;
   }
 
@@ -113,7 +117,7 @@ export class Files {
   /** Returns the directory that `path` is in, which must exist, and the last name. */
   parentOf(process: SimulatedProcess, path: string, syscall: string): [Inode, string] {
     const slash = path.lastIndexOf("/");
-    const directory = this.find(process, path.slice(0, slash));
+    const directory = this.find(process, path.slice(0, slash + 1));
     if (directory?.kind !== "directory") throw systemError("ENOENT", syscall, path);
     return [directory, path.slice(slash + 1)];
   }

@@ -209,6 +209,9 @@ function pathCalls(thread: Thread) {
       inode.changedMs = changedSecs * 1_000 - EPOCH_MS;
       machine.onDiskWrite?.(inode);
     },
+    symlinkSync(target: string, path: string) {
+      create(thread, path, "link", "symlink").target = target;
+    },
     chmodSync: (path: string) => void files.get(process, path, "chmod"),
   };
 }
@@ -231,6 +234,6 @@ function statsOf(inode: Inode, options: StatSyncOptions | undefined) {
     isDirectory: () => inode.kind === "directory",
     isSocket: () => inode.kind === "socket",
     isFIFO: () => false,
-    isSymbolicLink: () => false,
+    isSymbolicLink: () => inode.kind === "link",
   };
 }

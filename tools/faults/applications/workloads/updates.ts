@@ -41,13 +41,18 @@ export class Updates {
         `the shares of a ${subject} were ${[...shares.values()].join(", ")}`,
       );
     };
+    const compete = async (process: AppProcess): Promise<void> => {
+      while (process.isActive && left > 0) {
+        if (await this.#increment(process, subject)) shares.set(process, shares.get(process)! + 1);
+        if (--left === 0) judge();
+      }
+    };
+    // The first update of a process may have to open its connection and its session.
+    let unready = processes.length;
     for (const process of processes) {
       process.tell(async () => {
-        while (process.isActive && left > 0) {
-          if (await this.#increment(process, subject))
-            shares.set(process, shares.get(process)! + 1);
-          if (--left === 0) judge();
-        }
+        if (process.isActive) await this.#increment(process, subject);
+        if (--unready === 0) for (const one of processes) one.tell(() => compete(one));
       });
     }
   }

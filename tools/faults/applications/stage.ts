@@ -1,0 +1,89 @@
+import { join } from "node:path";
+import { ROOT } from "@d-engine/harness";
+import { Prng } from "@d-engine/simulator/internal";
+import type { AppProcess } from "./app-process.js";
+import { inflict } from "./faults.js";
+import type { Fault, Plan, Program } from "./plan.js";
+import { Scene } from "./scene.js";
+import { Supervisor } from "./supervisor.js";
+
+export const LIB = join(ROOT, "lib");
+
+/** An ordinary Linux machine, on which nothing runs yet. */
+export const EMPTY_PLAN: Plan = {
+  seed: 1,
+  traits: {
+    ...{ platform: "linux", hasFlock: true, sharesNetwork: true, holdsSockets: true, backlog: 511 },
+    ...{ callbackMs: 0.05, syncMs: 1, wakeUpMs: 0.1, preemption: 0 },
+  },
+  dataDir: "/data",
+  programs: [],
+  events: [],
+  rests: false,
+};
+
+/** Longer than any wait in the engine. */
+const patienceMs = 1_200_000;
+
+/** A simulated machine for a test that says step by step what its processes do. */
+export class Stage implements Disposable {
+  /** What the processes have logged and done. */
+  readonly lines: string[] = [];
+  readonly scene = new Scene((line) => this.lines.push(line));
+  readonly #supervisor = new Supervisor(
+    this.scene,
+    EMPTY_PLAN,
+    [LIB],
+    new Prng(1),
+    () => undefined,
+  );
+
+  get nowMs(): number {
+    return this.scene.world.nowMs;
+  }
+
+  get machine(): Supervisor["machine"] {
+    return this.#supervisor.machine;
+  }
+
+  /** Starts a process, and runs until its engine has started or failed to. */
+  async start(settings: Program["settings"] = {}): Promise<AppProcess> {
+    const process = this.#supervisor.spawn({ settings, tasks: [], startMs: 0 }, () => undefined);
+    await this.until(() => process.state !== "starting");
+    return process;
+  }
+
+  /** Begins `work` in a process. The returned function runs until that has ended, and has its result. */
+  begin<T>(process: AppProcess, work: (process: AppProcess) => T | Promise<T>): () => Promise<T> {
+    let settled: PromiseSettledResult<T> | undefined;
+    process.tell(async () => {
+      [settled] = await Promise.allSettled([(async () => await work(process))()]);
+    });
+    return async () => {
+      await this.until(() => settled !== undefined);
+      if (settled!.status === "rejected") throw settled!.reason;
+      return settled!.value;
+    };
+  }
+
+  run<T>(process: AppProcess, work: (process: AppProcess) => T | Promise<T>): Promise<T> {
+    return this.begin(process, work)();
+  }
+
+  inflict(process: AppProcess, kind: Fault["kind"], durationMs = 0): void {
+    inflict(this.#supervisor, process, { kind, durationMs });
+  }
+
+  async pass(durationMs: number): Promise<void> {
+    await this.scene.world.run(this.nowMs + durationMs);
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    if (!(await this.scene.world.run(this.nowMs + patienceMs, isDone)))
+      throw new Error(`still waiting after ${patienceMs} ms:\n${this.lines.slice(-20).join("\n")}`);
+  }
+
+  [Symbol.dispose](): void {
+    for (const process of this.machine.processes.values()) process.kill();
+  }
+}
