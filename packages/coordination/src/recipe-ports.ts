@@ -21,7 +21,10 @@ export function portsOf(client: CoordinationClient): RecipePorts {
 export function internalsOf(
   client: CoordinationClient,
 ): Partial<
-  Pick<AbstractKvClient, "recipeScope" | "leaseOwner" | "storeKey" | "onClose" | "standby">
+  Pick<
+    AbstractKvClient,
+    "recipeScope" | "leaseOwner" | "storeKey" | "storeAddress" | "onClose" | "standby"
+  >
 > {
   return client as Partial<AbstractKvClient>;
 }

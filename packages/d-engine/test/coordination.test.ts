@@ -11,11 +11,13 @@ import type {
   TransportStreamRequestOf,
 } from "@d-engine/client/internal";
 import {
+  counter,
   elect,
   type Leadership,
   observe,
   runAsLeader,
   semaphore,
+  transact,
   tryLock,
   withLock,
 } from "@d-engine/coordination";
@@ -25,6 +27,7 @@ import { resolveConnectOptions } from "../../client/src/connections/connect-opti
 import { grpcPorts } from "../../client/src/connections/default-ports.js";
 import { NodeConnections } from "../../client/src/connections/node-connections.js";
 import { connectOver } from "../../client/src/remote/connect.js";
+import { rateLimitStore } from "../src/adapters/express-rate-limit.js";
 import { EmbeddedEngine } from "../src/index.js";
 
 /** Tests the coordination recipes against a real node, both embedded and over the network. */
@@ -60,6 +63,15 @@ describe.each(kinds)("coordination primitives on a client ($name)", ({ name, mak
   afterAll(async () => {
     await client.close();
     await other.close();
+  });
+
+  it("commit a transaction, add to a counter and count a request", async () => {
+    await transact(client, async (tx) => tx.put(`${name}/transacted`, "yes"));
+    expect(await other.getString(`${name}/transacted`)).toBe("yes");
+    await using visits = counter(client, name);
+    expect(await Promise.all([visits.add(2), visits.add()])).toEqual([2, 3]);
+    const store = rateLimitStore(client, { prefix: `${name}/limits/` });
+    expect(await store.increment("ann")).toMatchObject({ totalHits: 1 });
   });
 
   it("grant a lock to one holder at a time, with increasing fencing tokens", async () => {

@@ -78,8 +78,8 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
   }
 
   /** Simulated clients stand for separate processes, so only real ones count as alike. @internal */
-  override get storeKey(): unknown {
-    return this.clock === systemClock ? this.#options.endpoints.join() : this;
+  override get storeAddress(): string | undefined {
+    return this.clock === systemClock ? this.#options.endpoints.join() : undefined;
   }
 
   /** Takes the endpoints from `source` instead of the list given at construction. @internal */

@@ -43,7 +43,8 @@ export function registerCopy(copy: RunningCopy, startedIn?: CopyGroup): () => vo
     return () => undefined;
   }
   const stores = storesOfProcess();
-  const store = internalsOf(client).storeKey ?? client;
+  const { storeAddress, storeKey } = internalsOf(client);
+  const store = storeAddress ?? storeKey ?? client;
   const byName = stores.get(store) ?? new Map<string, Copies>();
   const copies = byName.get(what) ?? newCopies();
   const older = [...copies.running];

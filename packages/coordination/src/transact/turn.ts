@@ -21,7 +21,7 @@ export class Turn {
 
   constructor(client: CoordinationClient) {
     this.#clock = AbstractKvClient.clockOf(client);
-    const store = (internalsOf(client).storeKey ?? client) as object;
+    const store = internalsOf(client).storeKey ?? client;
     if (!owners.has(store)) owners.set(store, nextNumber(this.#clock));
     this.#owner = owners.get(store)!;
     this.#serial = nextNumber(this.#clock);

@@ -121,9 +121,14 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     return this.#scope;
   }
 
-  /** Equal for all clients in this process that are known to use the same store. @internal */
-  get storeKey(): unknown {
+  /** Equal for all clients of one engine. A remote client has its own. @internal */
+  get storeKey(): object {
     return this.#scope?.engine ?? this;
+  }
+
+  /** Equal for remote clients that were given the same endpoints. @internal */
+  get storeAddress(): string | undefined {
+    return undefined;
   }
 
   /** The client that grants the leases of this client's recipes. @internal */
