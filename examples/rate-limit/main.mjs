@@ -1,10 +1,11 @@
 /**
- * A fixed-window rate limit shared by all processes. A transaction counts each call, and each
- * window's key expires automatically.
+ * A fixed-window rate limit shared by all processes. Each call is one addition to a counter, which
+ * expires after its window.
  *
  *     node examples/rate-limit/main.mjs [DIRECTORY]
  */
 import { EmbeddedEngine } from "d-engine";
+import { counter } from "d-engine/coordination";
 
 const limit = 5;
 const windowMs = 60_000;
@@ -17,20 +18,8 @@ const windowMs = 60_000;
  * @param {number} nowMs
  */
 async function isAllowed(client, who, nowMs) {
-  const key = `rate/${who}/${Math.floor(nowMs / windowMs)}`;
-  for (;;) {
-    const { entries } = await client.range(key, { consistency: "linearizable" });
-    const [record] = entries;
-    const calls = record === undefined ? 0 : Number(new TextDecoder().decode(record.value));
-    if (calls >= limit) return false;
-    const counted = await client
-      .txn()
-      .if({ key, modRevision: record?.modRevision ?? 0 })
-      .then({ kind: "put", key, value: String(calls + 1), ttlMs: 2 * windowMs })
-      .commit();
-    // If another process got there first, retry.
-    if (counted.succeeded) return true;
-  }
+  const calls = counter(client, `rate/${who}/${Math.floor(nowMs / windowMs)}`);
+  return (await calls.add(1, { ttlMs: 2 * windowMs })) <= limit;
 }
 
 const engine = await EmbeddedEngine.start(process.argv[2] ?? "./data/rate-limit");

@@ -67,7 +67,7 @@ export {
   type Standby,
   type StandbyRenewal,
 } from "./api/kv/standby.js";
-export { expiresAtOf, isTime } from "./api/kv/ttl.js";
+export { checkTtl, expiresAtOf, isTime } from "./api/kv/ttl.js";
 export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
 export { RecipeScope } from "./api/recipe-scope.js";
 export { isFull } from "./api/retry.js";

@@ -18,6 +18,7 @@ export {
 } from "./exchange.js";
 export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
 export { copyUnits } from "./key-string.js";
+export type { AddCommand } from "./kv-command.js";
 export { keepCommandResult } from "./kv-result-encoder.js";
 export {
   LOCAL_FLAG,

@@ -1,9 +1,10 @@
 import { assertNever } from "@d-engine/core";
 import { readAlias } from "./alias.js";
 import { type AuthDraft, finishAuthChange, newAuthChange, readAuthChange } from "./auth-change.js";
-import type { Draft } from "./draft.js";
+import { type Draft, noBytes } from "./draft.js";
 import { type ExchangeDraft, newExchange, readExchange } from "./exchange-decoder.js";
 import type {
+  AddCommand,
   BeginCommand,
   CompactCommand,
   DeleteRangeCommand,
@@ -72,6 +73,7 @@ const commandFields: Readonly<Record<KvCommand["kind"], number>> = {
   auth: 10,
   begin: 11,
   exchange: 12,
+  add: 13,
 };
 /** The kinds by field number. */
 const commandKinds: KvCommand["kind"][] = [];
@@ -95,7 +97,8 @@ type CommandDraft =
   | TimeCommand
   | AuthDraft
   | Draft<BeginCommand>
-  | ExchangeDraft;
+  | ExchangeDraft
+  | Draft<AddCommand>;
 
 function newCommand(kind: KvCommand["kind"]): CommandDraft {
   switch (kind) {
@@ -122,6 +125,8 @@ function newCommand(kind: KvCommand["kind"]): CommandDraft {
       return newAuthChange();
     case "exchange":
       return newExchange();
+    case "add":
+      return { kind, key: noBytes, increase: 0, decrease: 0, ttlMs: 0, expiresAtMs: 0 };
     default:
       return assertNever(kind);
   }
@@ -164,6 +169,9 @@ function readMember(reader: Reader, command: CommandDraft, counts?: TxnCounts): 
       return;
     case "exchange":
       readExchange(reader, command);
+      return;
+    case "add":
+      readAdd(reader, command);
       return;
     default:
       assertNever(command);
@@ -220,6 +228,18 @@ function readBegin(reader: Reader, begin: Draft<BeginCommand>): void {
   // In proto3, a zero that was written means the same as a missing field.
   if (begin.fromRevision === 0) delete begin.fromRevision;
   if (begin.toRevision === 0) delete begin.toRevision;
+}
+
+function readAdd(reader: Reader, add: Draft<AddCommand>): void {
+  while (reader.hasMore()) {
+    const tag = reader.tag("Add");
+    if (tag === 0x0a) add.key = reader.byteField("Add.key");
+    else if (tag === 0x10) add.increase = reader.uint64("Add.increase");
+    else if (tag === 0x18) add.decrease = reader.uint64("Add.decrease");
+    else if (tag === 0x20) add.ttlMs = reader.uint64("Add.ttl_ms");
+    else if (tag === 0x28) add.expiresAtMs = reader.uint64("Add.expires_at_ms");
+    else refuseUnknownField(reader, "Add", tag, tag >>> 3 <= 5);
+  }
 }
 
 function readExpire(reader: Reader, expire: ExpireDraft): void {

@@ -2,9 +2,15 @@ import { assertNever } from "@d-engine/core";
 import { aliasSize, writeAlias } from "./alias.js";
 import { authChangeSize, writeAuthChange } from "./auth-change.js";
 import { encodeExchange, exchangeTag } from "./exchange-encoder.js";
-import { flagSize, writeFlag, writeHeader } from "./fields.js";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.js";
 import { stringToKey } from "./key-string.js";
-import type { ExpireCommand, KvCommand, LeaseDeadline, LeaseGrantCommand } from "./kv-command.js";
+import type {
+  AddCommand,
+  ExpireCommand,
+  KvCommand,
+  LeaseDeadline,
+  LeaseGrantCommand,
+} from "./kv-command.js";
 import { deleteRangeSize, txnSize, writeDeleteRange, writeTxn } from "./kv-txn-encoder.js";
 import { commandPutTag, type LeasePutCommand, putSize, writePut } from "./put-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
@@ -79,6 +85,9 @@ function writeMember(writer: Writer, command: GivenCommand): void {
     case "exchange":
       writer.raw(stringToKey(encodeExchange(command)));
       return;
+    case "add":
+      writeAdd(writer, command);
+      return;
     default:
       assertNever(command);
   }
@@ -98,6 +107,7 @@ const commandTags: Readonly<Record<GivenCommand["kind"], number>> = {
   auth: 0x52,
   begin: 0x5a,
   exchange: exchangeTag,
+  add: 0x6a,
 };
 
 function memberSize(command: GivenCommand): number {
@@ -126,6 +136,8 @@ function memberSize(command: GivenCommand): number {
       return authChangeSize(command);
     case "exchange":
       return encodeExchange(command).length;
+    case "add":
+      return addSize(command);
     default:
       return assertNever(command);
   }
@@ -134,6 +146,19 @@ function memberSize(command: GivenCommand): number {
 function leaseGrantSize({ id, ttlMs, session, alias, keysMax }: LeaseGrantCommand): number {
   const numbers = uintFieldSize(id) + uintFieldSize(ttlMs) + uintFieldSize(keysMax ?? 0);
   return numbers + flagSize(session) + aliasSize(alias);
+}
+
+function addSize({ key, increase, decrease, ttlMs, expiresAtMs }: AddCommand): number {
+  const amounts = uintFieldSize(increase) + uintFieldSize(decrease);
+  return bytesFieldSize(key) + amounts + uintFieldSize(ttlMs) + uintFieldSize(expiresAtMs);
+}
+
+function writeAdd(writer: Writer, add: AddCommand): void {
+  writeBytesField(writer, 0x0a, add.key);
+  writer.uint64Field(0x10, add.increase, "Add.increase");
+  writer.uint64Field(0x18, add.decrease, "Add.decrease");
+  writer.uint64Field(0x20, add.ttlMs, "Add.ttl_ms");
+  writer.uint64Field(0x28, add.expiresAtMs, "Add.expires_at_ms");
 }
 
 function deadlineSize({ id, deadlineMs }: LeaseDeadline): number {

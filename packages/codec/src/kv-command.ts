@@ -25,7 +25,8 @@ export type KvCommand =
   | TimeCommand
   | AuthCommand
   | BeginCommand
-  | ExchangeCommand;
+  | ExchangeCommand
+  | AddCommand;
 
 /** Runs `success` if all compares hold, otherwise `failure`. All changes share one revision. */
 export interface TxnCommand {
@@ -124,6 +125,18 @@ export interface BeginCommand {
   /** The revision that the restore left. The command has no effect at any other. */
   readonly fromRevision?: number;
   readonly toRevision?: number;
+}
+
+/** Adds `increase - decrease` to the decimal integer at `key`. `command.proto` has the rules. */
+export interface AddCommand {
+  readonly kind: "add";
+  readonly key: Uint8Array;
+  readonly increase: number;
+  readonly decrease: number;
+  /** The TTL that the key gets if it is created, or 0. */
+  readonly ttlMs: number;
+  /** The Unix time at which the key expires if it is created, or 0. */
+  readonly expiresAtMs: number;
 }
 
 export type AuthChangeKind =

@@ -153,6 +153,10 @@ export const kvCommand: fc.Arbitrary<KvCommand> = fc.oneof(
   }),
   authCommand,
   exchange,
+  fc.record({
+    ...{ kind: fc.constant("add" as const), key: fc.uint8Array({ maxLength: 8 }) },
+    ...{ increase: uint64, decrease: uint64, ttlMs: uint64, expiresAtMs: uint64 },
+  }),
 );
 
 export const sessionMark: fc.Arbitrary<SessionMark> = fc.record({

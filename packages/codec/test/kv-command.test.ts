@@ -136,7 +136,8 @@ const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ",
 
 describe("a command from a newer version", () => {
   it.each([
-    { name: "an operation", hex: "6a0101", field: "Command .* has field 13" },
+    { name: "an operation", hex: "720101", field: "Command .* has field 14" },
+    { name: "an addition field", hex: "6a02 3001", field: "Add .* has field 6" },
     { name: "an exchange action", hex: "6206 3204 1202 0805", field: "action is 5" },
     { name: "a put field", hex: "1205 0a016b 4801", field: "Put .* has field 9" },
     { name: "a time field", hex: "4a02 0801", field: "Time .* has field 1" },

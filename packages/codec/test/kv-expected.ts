@@ -79,6 +79,17 @@ export function expectedKvCommand(bytes: Uint8Array): KvCommand {
         ...(toRevision > 0n && { toRevision: Number(toRevision) }),
       };
     }
+    case "add": {
+      const { key, increase, decrease, ttlMs, expiresAtMs } = operation.value;
+      const amounts = { increase: Number(increase), decrease: Number(decrease) };
+      return {
+        kind: "add",
+        key,
+        ...amounts,
+        ttlMs: Number(ttlMs),
+        expiresAtMs: Number(expiresAtMs),
+      };
+    }
     case "auth":
       return expectedAuth(operation.value);
     case "exchange":

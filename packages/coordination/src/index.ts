@@ -7,7 +7,7 @@
 export type { BarrierWaitOptions } from "./barrier/barrier.js";
 export { Barrier, barrier } from "./barrier/barrier.js";
 export type { CoordinationClient } from "./coordination-client.js";
-export { Counter, counter } from "./counter/counter.js";
+export { Counter, type CounterAddOptions, counter } from "./counter/counter.js";
 export type { ElectOptions } from "./election/elect.js";
 export { elect } from "./election/elect.js";
 export type { Leader, ObserveOptions } from "./election/leader-observation.js";

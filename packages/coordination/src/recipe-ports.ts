@@ -23,7 +23,13 @@ export function internalsOf(
 ): Partial<
   Pick<
     AbstractKvClient,
-    "recipeScope" | "leaseOwner" | "storeKey" | "storeAddress" | "onClose" | "standby"
+    | "recipeScope"
+    | "leaseOwner"
+    | "storeKey"
+    | "storeAddress"
+    | "onClose"
+    | "standby"
+    | "writesExactlyOnce"
   >
 > {
   return client as Partial<AbstractKvClient>;

@@ -1,5 +1,7 @@
+import { decodeWriteCommand } from "@d-engine/codec";
+import { EngineError } from "@d-engine/core";
 import fc from "fast-check";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { type Counter, counter } from "../src/index.js";
 import { type BedClient, follow, StoreBed } from "./bed/index.js";
@@ -14,7 +16,91 @@ beforeEach(() => {
 
 const key = "_coordination/counter/n/value";
 
-describe("counter", () => {
+/** Makes the store refuse additions, as one with an older process does. Returns the undo. */
+function refuseAdditions(): () => void {
+  const apply = bed.apply.bind(bed);
+  const spy = vi.spyOn(bed, "apply").mockImplementation((bytes) => {
+    if (decodeWriteCommand(bytes).kind !== "add") return apply(bytes);
+    throw new EngineError("VERSION_MISMATCH", "this operation needs feature level 12");
+  });
+  return () => spy.mockRestore();
+}
+
+async function run<T>(promise: Promise<T>): Promise<T> {
+  const followed = follow(promise);
+  await bed.clock.advanceUntil(() => followed.isSettled);
+  return await promise;
+}
+
+describe("counter on a client that writes exactly once", () => {
+  beforeEach(() => {
+    a.writesExactlyOnce = true;
+  });
+
+  it("sends each addition as one write, in order with the client's other writes", async () => {
+    const one = counter(a, "n");
+    const results = await run(Promise.all([one.add(2), a.put(key, "10"), one.add(-3)]));
+    expect([results[0], results[2], a.calls]).toEqual([2, 7, ["add", "put", "add"]]);
+  });
+
+  it("uses compare-and-swap for ten seconds after a refusal, on the same stored value", async () => {
+    const one = counter(a, "n");
+    await run(one.add());
+    const accept = refuseAdditions();
+    expect(await run(Promise.all([one.add(), one.add()]))).toEqual([2, 3]);
+    accept();
+    expect([await run(one.add()), a.calls.at(-1)]).toEqual([4, "txn"]);
+    await bed.clock.advance(10_000);
+    expect([await run(one.add()), a.calls.at(-1)]).toEqual([5, "add"]);
+  });
+
+  it("waits for its additions when it closes, but not for a store that is gone", async () => {
+    const [one, other] = [counter(a, "n"), counter(a, "n")];
+    const added = follow(one.add());
+    await run(one.close());
+    expect(added.value).toBe(1);
+    a.cut();
+    const lost = follow(other.add());
+    await run(other.close());
+    await bed.clock.advance(0);
+    expect(lost.error).toMatchObject({ code: "OUTCOME_UNKNOWN" });
+  });
+});
+
+describe.each(["add", "txn"])("counter that writes with %s", (write) => {
+  beforeEach(() => {
+    if (write === "txn") refuseAdditions();
+  });
+
+  it("keeps the expiry of its first addition, and then starts again", async () => {
+    const [one, other] = [counter(a, "n"), counter(b, "n")];
+    await run(one.add(1, { ttlMs: 3_000 }));
+    await bed.clock.advance(2_000);
+    expect([await run(other.add(1, { ttlMs: 3_000 })), await run(one.add())]).toEqual([2, 3]);
+    await bed.clock.advance(2_000);
+    expect([await run(one.get()), await run(one.add())]).toEqual([0, 1]);
+  });
+
+  it("gives a new counter an expiry time", async () => {
+    const expiresAt = new Date(2e12);
+    await run(counter(a, "n").add(1, { expiresAt }));
+    expect(bed.machine.nextWallDeadlineMs).toBe(2e12);
+  });
+
+  it.each([{ ttlMs: 0 }, { expiresAt: 60_000 }, { ttlMs: 1, expiresAt: 2e12 }])(
+    "refuses the options %j",
+    async (options) => {
+      const added = counter(a, "n").add(1, options);
+      await expect(added).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+    },
+  );
+
+  it("closes a session that it has not used for its TTL", async () => {
+    await run(counter(a, "n").add());
+    await bed.clock.advance(30_100);
+    expect(bed.machine.leaseCount).toBe(0);
+  });
+
   it("gives each addition from several processes a unique result", async () => {
     const counters = [counter(a, "n"), counter(b, "n")];
     const added = counters.flatMap((one) => [1, 2, 3].map(() => follow(one.add())));
@@ -26,12 +112,12 @@ describe("counter", () => {
     expect(read.value).toBe(6);
   });
 
-  it("batches concurrent additions into one transaction", async () => {
+  it("batches concurrent additions into one write", async () => {
     const one = counter(a, "n");
     const added = [5, -2, 0].map((by) => follow(one.add(by)));
     await bed.clock.advance(20);
     expect(added.map(({ value }) => value)).toEqual([5, 3, 3]);
-    expect(a.calls.filter((kind) => kind === "txn")).toHaveLength(1);
+    expect(a.calls.filter((kind) => kind === write)).toHaveLength(1);
   });
 
   it("applies a retried addition exactly once", async () => {
@@ -40,7 +126,7 @@ describe("counter", () => {
     await bed.clock.advance(20);
     let losses = 0;
     a.fate = (kind) => {
-      const isLost = kind === "txn" && losses++ === 0;
+      const isLost = kind === write && losses++ === 0;
       return isLost ? { thereMs: 1, backMs: undefined } : { thereMs: 1, backMs: 1 };
     };
     const second = follow(one.add());
@@ -137,6 +223,7 @@ describe("counter", () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fate, { maxLength: 12 }), async (fates) => {
         bed = new StoreBed();
+        if (write === "txn") refuseAdditions();
         const clients = [bed.client(), bed.client()];
         const counters: Counter[] = clients.map((client) => {
           client.fate = () => fates.shift() ?? { thereMs: 1, backMs: 1 };

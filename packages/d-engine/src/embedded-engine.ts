@@ -312,6 +312,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     const { node, security } = this.#started;
     const client = nodeClient(node, security, this.#timeoutMs);
     client.standby = this.#standby;
+    // A member forwards its writes to the leader without a session.
+    client.writesExactlyOnce = this.#server === undefined && node.isOnlyMember;
     return this.#failure.bind(client);
   }
 

@@ -19,6 +19,7 @@ import { checkKey, checkSpan, checkValue, refuse } from "./check/check-sizes.js"
 import { checkTxn } from "./check/check-txn.js";
 import { applyExchange } from "./exchange/apply-exchange.js";
 import { checkExchange, hasTtl, keysPut } from "./exchange/check-exchange.js";
+import { applyAdd, COUNTER_BYTES_MAX, firstPutOf, putOfAdd } from "./handlers/add.js";
 import { applyBegin, raisesRevision } from "./handlers/begin.js";
 import { applyCompact } from "./handlers/compact.js";
 import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
@@ -51,6 +52,7 @@ export const EXPIRY_LEVEL = 7;
 export const ETCD_PARITY_LEVEL = 8;
 export const RESTORED_CLUSTER_LEVEL = 10;
 export const EXCHANGE_LEVEL = 11;
+export const COUNTER_LEVEL = 12;
 
 /** The rules for one kind of log entry. None is optional, so a new kind must state them all. */
 interface CommandRules<C extends WriteCommand> {
@@ -90,6 +92,7 @@ const never = () => false;
 const nothing = () => undefined;
 const none = () => [];
 const ownKey = ({ key }: { key: Uint8Array }): [KeySpan] => [{ key, rangeEnd: undefined }];
+const longestCounter = new Uint8Array(COUNTER_BYTES_MAX);
 
 const commands: {
   readonly [Kind in WriteCommand["kind"]]: CommandRules<WriteCommand & { readonly kind: Kind }>;
@@ -135,10 +138,7 @@ const commands: {
     keysCreated: ({ key }) => [keyToString(key)],
     mayGrow: ({ key, value }, store) => putGrows(store, keyToString(key), value.length, false),
     spans: ownKey,
-    authorize(command, _, access) {
-      const range = spanRange(...ownKey(command));
-      return readDenialOf(access, range) ?? writeDenialOf(access, range);
-    },
+    authorize: readAndWriteDenial,
     isLarge: never,
     execute: applyCompareAndSwap,
   },
@@ -316,6 +316,22 @@ const commands: {
     isLarge: never,
     execute: applyExchange,
   },
+  add: {
+    proposer: client,
+    level: () => COUNTER_LEVEL,
+    needsStamp: ({ ttlMs }) => ttlMs !== 0,
+    check: (add, limits) => checkPut(firstPutOf(add, longestCounter), limits),
+    checkState: nothing,
+    keysCreated: ({ key }) => [keyToString(key)],
+    mayGrow(add, store) {
+      const put = putOfAdd(store, add);
+      return put !== undefined && putMayGrow(put, store);
+    },
+    spans: ownKey,
+    authorize: readAndWriteDenial,
+    isLarge: never,
+    execute: applyAdd,
+  },
 };
 
 /** Returns the rules for a command's kind. Plain puts bypass them (`PlainPut`). */
@@ -344,6 +360,15 @@ function spansOf(step: WriteCommand | TxnOperation): Iterable<KeySpan> {
 /** All keys of an exchange are under its prefix, which ends with a slash if it is valid. */
 function spanOfExchange({ prefix }: ExchangeCommand): KeySpan {
   return { key: stringToKey(prefix), rangeEnd: stringToKey(`${prefix.slice(0, -1)}0`) };
+}
+
+function readAndWriteDenial(
+  command: { readonly key: Uint8Array },
+  _: KvStore,
+  access: Access,
+): WriteRefusal | undefined {
+  const range = spanRange(...ownKey(command));
+  return readDenialOf(access, range) ?? writeDenialOf(access, range);
 }
 
 function writesOf({ success, failure }: TxnCommand): WriteCommand[] {

@@ -4,6 +4,7 @@ export { KeyRanges } from "./auth/key-ranges.js";
 export { decodeProposed } from "./check/decode-command.js";
 export {
   AUTH_LEVEL,
+  COUNTER_LEVEL,
   ETCD_PARITY_LEVEL,
   EXCHANGE_LEVEL,
   KV_COMMANDS_LEVEL,

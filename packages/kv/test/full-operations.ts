@@ -147,8 +147,17 @@ const leaseCommands = fc.oneof(
   fc.constant({ kind: "begin" as const }),
 );
 
+const amounts = fc.constantFrom(0, 1, 5, Number.MAX_SAFE_INTEGER);
+
 const commands: fc.Arbitrary<WriteCommand> = fc.oneof(
   { weight: 7, arbitrary: puts },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      ...{ kind: fc.constant("add" as const), key: keys, increase: amounts, decrease: amounts },
+      ...{ ttlMs: fc.oneof(fc.constant(0), ttls), expiresAtMs: fc.constant(0) },
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("delete" as const), key: keys }) },
   {
     weight: 1,

@@ -33,7 +33,7 @@ import {
 import { checkMemberJoin } from "./join/join-target.js";
 import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
-import { hasOlderProcesses } from "./local/older-processes.js";
+import { hasOlderProcesses, objectionOfOlderProcesses } from "./local/older-processes.js";
 import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
@@ -185,6 +185,7 @@ async function openKvNode(
     hooks.onProgress?.(progress);
   };
   const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
+  const lockDirectory = `${directory}/${LOCK_NAME}`;
   const files = {
     storage,
     joinInstanceId,
@@ -194,7 +195,9 @@ async function openKvNode(
     realPath: owned.realPath,
     usesPages: true,
     damageReporter: damageReporter(owned, hooks.logger),
-    mayConvert: async () => !(await hasOlderProcesses(`${directory}/${LOCK_NAME}`, owned.system)),
+    mayConvert: async () => !(await hasOlderProcesses(lockDirectory, owned.system)),
+    levelObjection: (level: number) =>
+      objectionOfOlderProcesses(level, lockDirectory, owned.system),
   };
   const onNode = (node: KvNode): void =>
     honorRenewalFiles(node, owned, hooks.reachedAt !== undefined);
@@ -238,6 +241,7 @@ type NodeFiles = Pick<StartedKvNode, "diskSpace"> & { readonly realPath?: string
     | "clock"
     | "usesPages"
     | "mayConvert"
+    | "levelObjection"
     | "damageReporter"
   >;
 

@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import {
   type Clock,
+  type EngineError,
   type Logger,
   type NodeId,
   type NodeIdentity,
@@ -55,6 +56,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly usesPages?: boolean | undefined;
   /** Whether no process of an older release shares the directory. @internal */
   readonly mayConvert?: (() => Promise<boolean>) | undefined;
+  /** Refuses a feature level that a process in the directory does not support. @internal */
+  readonly levelObjection?: ((level: number) => EngineError | undefined) | undefined;
   /** The clock of the node and its embedded clients. @internal */
   readonly clock?: Clock | undefined;
   /** Returns a command that this node logs before any write whenever it becomes the leader. */
@@ -154,6 +157,7 @@ async function startSecured<Result>(
     logTap: setup.logTap,
     damageReporter: setup.damageReporter,
     mayConvert: setup.mayConvert,
+    levelObjection: setup.levelObjection,
     lease,
     onProgress,
     signal,

@@ -46,9 +46,9 @@ export const jobsMutations = [
   {
     name: "counter-adds-to-what-it-once-saw",
     breaks: "concurrent additions to a counter are not lost",
-    file: "packages/coordination/src/counter/counter.ts",
-    find: "        .if({ key: this.#key, modRevision: known.modRevision })\n",
-    replace: "",
+    file: "packages/coordination/src/counter/add-by-swap.ts",
+    find: "txnParts([{ key, modRevision }], ",
+    replace: "txnParts([], ",
     tests: ["packages/coordination/test/counter.test.ts"],
   },
   {

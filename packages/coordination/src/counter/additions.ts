@@ -1,9 +1,18 @@
 import type { KeyRecord } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 
-/** A queued addition. */
+/** Where a counter is stored, and how messages name it. */
+export interface CounterKey {
+  readonly key: Uint8Array;
+  readonly what: string;
+}
+
+/** An addition that has not settled. Its expiry applies only if it creates the counter. */
 export interface Pending {
   readonly by: number;
+  readonly ttlMs: number | undefined;
+  /** In real time, whatever fake timers have done to the caller's `Date`. */
+  readonly expiresAtMs: number | undefined;
   readonly resolve: (value: number) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -15,7 +24,7 @@ export interface CounterState {
 }
 
 /** Applies `batch` in order. Returns the total and a function that settles each addition. */
-export function applyAdditions(what: string, { value }: CounterState, batch: readonly Pending[]) {
+export function applyAdditions(what: string, value: number, batch: readonly Pending[]) {
   let total = value;
   const settlers = batch.map(({ by, resolve, reject }) => {
     if (!Number.isSafeInteger(total + by)) {
@@ -38,7 +47,10 @@ export function decimalOf(value: number): string {
 }
 
 /** @throws EngineError `INVALID_REQUEST` if the key does not hold a counter value */
-export function parseCounter(what: string, entries: readonly KeyRecord[]): CounterState {
+export function parseCounter(
+  what: string,
+  entries: readonly Pick<KeyRecord, "value" | "modRevision">[],
+): CounterState {
   const [record] = entries;
   if (record === undefined) return { value: 0, modRevision: 0 };
   const text = new TextDecoder().decode(record.value);

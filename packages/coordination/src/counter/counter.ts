@@ -2,37 +2,49 @@ import type { CallOptions, ClientSession } from "@d-engine/client";
 import {
   AbstractKvClient,
   CALL_CHECKS,
+  checkTtl,
   declareCall,
   declareOptions,
   endsWhileAnswered,
+  expiresAtOf,
+  isNumber,
+  isTime,
   LazySession,
+  toBytes,
   traced,
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import {
-  applyAdditions,
-  type CounterState,
-  decimalOf,
-  type Pending,
-  parseCounter,
-} from "./additions.js";
+import { internalsOf } from "../recipe-ports.js";
+import { addBySwap } from "./add-by-swap.js";
+import { addInStore, mayAddInStore } from "./add-in-store.js";
+import { type CounterKey, type CounterState, type Pending, parseCounter } from "./additions.js";
+
+/**
+ * Options for `Counter.add`. Each applies only if the addition creates the counter. Later additions keep
+ * the expiry, and the counter starts again at 0 after it.
+ */
+export interface CounterAddOptions {
+  /** Deletes the counter after this many milliseconds, as in `put`. */
+  readonly ttlMs?: number;
+  /** Deletes the counter at this time, as in `put`. Cannot be combined with `ttlMs`. */
+  readonly expiresAt?: Date | number;
+}
 
 const checkCounter = declareCall("counter", recipeChecks);
 const checkGet = declareOptions<CallOptions>("get", CALL_CHECKS);
+const checkAdd = declareOptions<CounterAddOptions>("add", { ttlMs: isNumber, expiresAt: isTime });
 
-/** Maximum number of consecutive compare-and-swap conflicts. */
-const attemptsMax = 64;
 /** Maximum number of queued additions per counter. */
 const pendingMax = 10_000;
-/** TTL of the counter's exactly-once session. */
+/** TTL of the counter's exactly-once session, which also closes if it is unused for this long. */
 const sessionTtlMs = 30_000;
 
 /**
- * Returns the counter `name`, an integer that all processes can add to. It starts at 0. Concurrent
- * additions from one process are batched into a single transaction.
+ * Returns the counter `name`, an integer that all processes can add to. It starts at 0. An
+ * addition is one write, which never conflicts with another.
  *
  * @example
  * await using visits = counter(client, "visits");
@@ -46,15 +58,18 @@ export function counter(client: CoordinationClient, name: string): Counter {
 /**
  * A shared integer from -(2^53 - 1) to 2^53 - 1. Each addition is applied exactly once, even if it
  * is retried, and gets its own result, so two processes that add 1 never receive the same value. An
- * addition rejects with `outcome` `unknown` only if the cluster is unreachable for longer than the
- * counter's session TTL. In that case it may have been applied.
+ * addition rejects with `outcome` `unknown` only if the cluster is unreachable until the write times
+ * out. In that case it may have been applied.
  */
 export class Counter implements AsyncDisposable {
   readonly name: string;
   readonly #client: CoordinationClient;
-  readonly #key: string;
+  readonly #key: CounterKey;
   readonly #session: LazySession;
-  #pending: Pending[] = [];
+  /** Additions in flight through a client that needs no session. */
+  readonly #sent = new Set<Pending>();
+  /** Additions that wait for the next batch in the session. */
+  readonly #pending: Pending[] = [];
   #isBusy = false;
   #known: CounterState | undefined;
   #closed: Promise<void> | undefined;
@@ -66,13 +81,15 @@ export class Counter implements AsyncDisposable {
   /** Use `counter` instead of calling the constructor. */
   constructor(client: CoordinationClient, name: string) {
     checkCounter({ client, name });
-    this.#key = `${recipePrefix("counter", name)}value`;
+    const key = new Uint8Array(toBytes(`${recipePrefix("counter", name)}value`, "name"));
+    this.#key = { key, what: `counter ${JSON.stringify(name)}` };
     this.#client = client;
     this.name = name;
     const { signal } = this.#abandoned;
     this.#session = new LazySession({
       clock: AbstractKvClient.clockOf(client),
       open: () => client.openSession({ ttlMs: sessionTtlMs, signal }),
+      idleMs: () => sessionTtlMs,
     });
   }
 
@@ -80,18 +97,21 @@ export class Counter implements AsyncDisposable {
   async get(options: CallOptions = {}): Promise<number> {
     checkGet(options);
     const read = { ...options, consistency: "linearizable" } as const;
-    const { entries } = await this.#client.range(this.#key, read);
+    const { entries } = await this.#client.range(this.#key.key, read);
     return parseCounter(this.#what, entries).value;
   }
 
   /**
    * Adds `by`, which may be negative, and resolves to the new value once it is durable.
    *
+   * @example
+   * const attempts = await counter(client, "logins/ann").add(1, { ttlMs: 60_000 });
+   * if (attempts > 5) console.log("too many attempts in this minute");
    * @throws EngineError `INVALID_REQUEST` if `by` is not an integer or the result would be out of
-   *   range (nothing is added); `RATE_LIMITED` if 10,000 additions are already queued, or after 64
-   *   consecutive conflicts with other processes
+   *   range (nothing is added); `RATE_LIMITED` if too many additions are already queued
    */
-  async add(by = 1): Promise<number> {
+  async add(by = 1, options?: CounterAddOptions): Promise<number> {
+    checkAdd(options);
     if (!Number.isSafeInteger(by)) {
       throw new EngineError("INVALID_REQUEST", `${this.#what} accepts only integers, got ${by}`);
     }
@@ -100,9 +120,15 @@ export class Counter implements AsyncDisposable {
       const message = `${pendingMax} additions to ${this.#what} are already queued`;
       throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
     }
+    const client = this.#client;
+    const ttlMs = checkTtl(options?.ttlMs ?? undefined);
+    const shiftMs = options ? (AbstractKvClient.clockOf(client).dateShiftMs?.() ?? 0) : 0;
+    const expiresAtMs = expiresAtOf(options ?? {}, shiftMs);
     const added = new Promise<number>((resolve, reject) => {
-      this.#pending.push({ by, resolve, reject });
-      if (!this.#isBusy) void this.#work();
+      const addition = { by, ttlMs, expiresAtMs, resolve, reject };
+      const isDirect = internalsOf(client).writesExactlyOnce && !this.#isBusy;
+      if (isDirect && mayAddInStore(client)) void this.#send(addition);
+      else this.#enqueue(addition);
     });
     return await traced(added);
   }
@@ -122,47 +148,52 @@ export class Counter implements AsyncDisposable {
   }
 
   get #what(): string {
-    return `counter ${JSON.stringify(this.name)}`;
+    return this.#key.what;
+  }
+
+  /** Sends an addition before it returns, so that it keeps its order among the client's writes. */
+  async #send(addition: Pending): Promise<void> {
+    const client = this.#client;
+    this.#sent.add(addition);
+    try {
+      const isAdded = await addInStore(client, client, this.#key, [addition]);
+      if (!isAdded && !this.#abandoned.signal.aborted) this.#enqueue(addition);
+    } catch (error) {
+      addition.reject(error);
+    }
+    this.#sent.delete(addition);
+    if (this.#isIdle) this.#onIdle?.();
+  }
+
+  #enqueue(addition: Pending): void {
+    this.#pending.push(addition);
+    if (!this.#isBusy) void this.#work();
+  }
+
+  get #isIdle(): boolean {
+    return !this.#isBusy && this.#sent.size === 0;
   }
 
   async #work(): Promise<void> {
     this.#isBusy = true;
     // Yield, so that other additions made in the same tick join this batch.
     await Promise.resolve();
-    while (this.#pending.length > 0) {
-      const batch = this.#pending;
-      this.#pending = [];
-      try {
-        await this.#session.use((session) => this.#add(session, batch));
-      } catch (error) {
-        this.#known = undefined;
-        for (const { reject } of batch) reject(error);
-      }
-    }
+    while (this.#pending.length > 0) await this.#commit(this.#pending.splice(0));
     this.#isBusy = false;
-    this.#onIdle?.();
+    if (this.#isIdle) this.#onIdle?.();
   }
 
-  async #add(session: ClientSession, batch: readonly Pending[]): Promise<void> {
-    let known = this.#known ?? absent;
-    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-      const { value, settle } = applyAdditions(this.#what, known, batch);
-      const { succeeded, results, revision } = await session
-        .txn()
-        .if({ key: this.#key, modRevision: known.modRevision })
-        .then({ kind: "put", key: this.#key, value: decimalOf(value) })
-        .else({ kind: "range", keys: this.#key })
-        .commit();
-      if (succeeded) {
-        this.#known = { value, modRevision: revision };
-        settle();
-        return;
-      }
-      const [found] = results;
-      known = parseCounter(this.#what, found?.kind === "range" ? found.entries : []);
+  /** Settles all additions of `batch`. Never rejects. */
+  async #commit(batch: readonly Pending[]): Promise<void> {
+    const [client, key] = [this.#client, this.#key];
+    try {
+      const inStore = (session: ClientSession) => addInStore(client, session, key, batch);
+      if (mayAddInStore(client) && (await this.#session.use(inStore))) return;
+      this.#known = await this.#session.use((one) => addBySwap(one, key, batch, this.#known));
+    } catch (error) {
+      this.#known = undefined;
+      for (const { reject } of batch) reject(error);
     }
-    const message = `${attemptsMax} consecutive attempts to update ${this.#what} conflicted with other writers`;
-    throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
   }
 
   async #endWork(): Promise<void> {
@@ -178,13 +209,13 @@ export class Counter implements AsyncDisposable {
     const message = `${this.#what} was closed before the cluster responded`;
     this.#abandoned.abort(new EngineError("CLUSTER_UNAVAILABLE", message));
     void this.#session.settled().then((session) => session?.giveUp());
-    await ended;
+    for (const { reject } of this.#sent) reject(new EngineError("OUTCOME_UNKNOWN", message));
+    this.#sent.clear();
+    if (this.#isBusy) await ended;
   }
 
   async #end(): Promise<void> {
-    if (this.#isBusy) await this.#endWork();
+    if (!this.#isIdle) await this.#endWork();
     await this.#session.close();
   }
 }
-
-const absent: CounterState = { value: 0, modRevision: 0 };

@@ -3,6 +3,7 @@ import { assertNever } from "@d-engine/core";
 import { DamagedPage } from "@d-engine/core/internal";
 import { rangesOf } from "../commands.js";
 import { hasTtl } from "../exchange/check-exchange.js";
+import { firstPutOf } from "../handlers/add.js";
 import type { KvStore } from "../kv-store.js";
 import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
 import { numberKey } from "../pages/bytes.js";
@@ -67,6 +68,8 @@ export class DamageGuard {
         if (step.expiresAtMs !== undefined)
           this.#checkLeaseCells("wallDeadlines", step.expiresAtMs);
         return;
+      case "add":
+        return this.#checkStep(firstPutOf(step, new Uint8Array(0)), nowMs);
       case "txn":
         for (const one of [...step.success, ...step.failure]) this.#checkStep(one, nowMs);
         return;

@@ -6,6 +6,7 @@ import {
   type TxnOperation,
   type WriteCommand,
 } from "@d-engine/codec";
+import { putOfAdd } from "../handlers/add.js";
 import type { KvStore } from "../kv-store.js";
 import { spanRange } from "../prefix-range.js";
 import { hasLease, putMayGrow } from "./growth.js";
@@ -56,6 +57,10 @@ export function reserveFor(
   isDiskFull: boolean,
 ): ReserveShare {
   if (command.kind === "leaseGrant") return "leases";
+  if (command.kind === "add") {
+    const put = putOfAdd(store, command);
+    return put === undefined ? 1 : reserveFor(put, store, isDiskFull);
+  }
   if (command.kind === "put" && isWorkerKey(command)) return "jobs";
   if (command.kind !== "put" && command.kind !== "txn") return 0;
   const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };

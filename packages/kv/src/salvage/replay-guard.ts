@@ -53,6 +53,7 @@ export class ReplayGuard {
       case "deleteRange":
       case "compareAndSwap":
       case "exchange":
+      case "add":
         return this.#readsLost(step);
       case "txn":
         if (step.compares.some((compare) => losses.mayHaveKeyIn(spanRange(compare)))) return true;

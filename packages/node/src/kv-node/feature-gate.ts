@@ -15,14 +15,16 @@ import type { EngineError } from "@d-engine/core";
  * - 10: the command that raises a restored cluster's revision, and alarms that operators raise.
  *   The restore records this level.
  * - 11: the exchange of a queue's worker
+ * - 12: additions to counters
  */
-export const FEATURE_LEVEL = 11;
+export const FEATURE_LEVEL = 12;
 
 export const PLACES_LEVEL = 5;
 export const EXPECTED_MEMBER_LEVEL = 9;
 export const ALARMS_LEVEL = 10;
 export {
   AUTH_LEVEL,
+  COUNTER_LEVEL,
   ETCD_PARITY_LEVEL,
   EXCHANGE_LEVEL,
   KV_COMMANDS_LEVEL,
@@ -36,8 +38,8 @@ export interface FeatureGate {
    * `undefined`, and the cluster records the level.
    */
   refusal(level: number): EngineError | undefined;
-  /** Can refuse a level that is not recorded yet, for a reason other than the members. @internal */
-  objection?: (level: number) => EngineError | undefined;
+  /** Call when a process, which may be of an older release, joins the node's directory. @internal */
+  readonly onProcessJoined?: () => void;
 }
 
 /** Allows every level. For a single node or a simulated cluster, where all nodes run one build. */

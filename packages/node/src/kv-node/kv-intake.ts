@@ -6,7 +6,13 @@ import type { ClusterTime } from "../driver/cluster-time.js";
 import type { AlarmState } from "../driver/membership/alarm-log.js";
 import type { Admission } from "../driver/writes/admission-control.js";
 import { accessOf, type Caller, identityOf, PROGRAM, throwDenial } from "./caller.js";
-import { AUTH_LEVEL, EXCHANGE_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
+import {
+  AUTH_LEVEL,
+  COUNTER_LEVEL,
+  EXCHANGE_LEVEL,
+  type FeatureGate,
+  KV_COMMANDS_LEVEL,
+} from "./feature-gate.js";
 import { checkAlarms } from "./raised-alarms.js";
 
 export interface KvIntakeDriver {
@@ -125,8 +131,9 @@ export class KvIntake {
   #checkLevel(level: number): void {
     const refusal = this.#features.refusal(level);
     if (refusal === undefined) return;
-    // A worker can do without this level, so it must not wait for a member that is down.
-    throw level === EXCHANGE_LEVEL ? new EngineError("VERSION_MISMATCH", refusal.message) : refusal;
+    // Workers and counters can do without their levels, so they must not wait for a member that is down.
+    const isOptional = level === EXCHANGE_LEVEL || level === COUNTER_LEVEL;
+    throw isOptional ? new EngineError("VERSION_MISMATCH", refusal.message) : refusal;
   }
 
   #stampedIf({ stamp, isRenewal, inTurn }: CommandDemands, command: Uint8Array): KvProposal {

@@ -92,5 +92,5 @@ function describeAlarm(type: Alarm["type"]): string {
 
 function addsData(command: WriteCommand | TxnOperation): boolean {
   if (command.kind === "txn") return [...command.success, ...command.failure].some(addsData);
-  return ["put", "compareAndSwap", "leaseGrant"].includes(command.kind);
+  return ["put", "compareAndSwap", "add", "leaseGrant"].includes(command.kind);
 }

@@ -6,7 +6,8 @@ import {
   type NodeId,
 } from "@d-engine/core";
 import { encodeSystemCommand } from "../driver/membership/system-command.js";
-import { FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
+import { EXCHANGE_LEVEL, FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
+import type { LevelObjection } from "./usable-level.js";
 
 export interface FeatureLevelsSetup {
   readonly self: NodeId;
@@ -19,6 +20,8 @@ export interface FeatureLevelsSetup {
   /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly logger: Logger;
+  /** @internal */
+  readonly objection?: LevelObjection | undefined;
 }
 
 /**
@@ -30,7 +33,7 @@ export interface FeatureLevelsSetup {
  */
 export class FeatureLevels implements FeatureGate {
   /** @internal */
-  objection?: (level: number) => EngineError | undefined;
+  onProcessJoined?: () => void;
   readonly #setup: FeatureLevelsSetup;
   #recording = 0;
 
@@ -41,7 +44,7 @@ export class FeatureLevels implements FeatureGate {
   refusal(level: number): EngineError | undefined {
     const { recorded } = this.#setup;
     if (recorded() >= level) return undefined;
-    const objection = this.#recording < level ? this.objection?.(level) : undefined;
+    const objection = this.#recording < level ? this.#setup.objection?.(level) : undefined;
     const refusal = objection ?? this.#behind(level);
     // The level entry is queued ahead of the command that needs it, so either it is logged first or
     // neither is logged.
@@ -49,9 +52,9 @@ export class FeatureLevels implements FeatureGate {
     return refusal;
   }
 
-  /** Whether every member is known to run a release as new as this one. @internal */
+  /** Whether every member is known to run 0.4.0 or later, which reads paged directories. @internal */
   get isUpgraded(): boolean {
-    return this.#setup.recorded() >= FEATURE_LEVEL || this.#behind(FEATURE_LEVEL) === undefined;
+    return this.#setup.recorded() >= EXCHANGE_LEVEL || this.#behind(EXCHANGE_LEVEL) === undefined;
   }
 
   #behind(level: number): EngineError | undefined {

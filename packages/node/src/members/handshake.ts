@@ -22,6 +22,8 @@ export interface PeerIdentity extends Partial<Place> {
   readonly instanceId: string;
   /** This build's feature level. An entry type is used only once all members support it. */
   readonly featureLevel: number;
+  /** A lower level, while a process of an older release shares the node's directory. @internal */
+  readonly usableLevel?: number;
   /** The data directory's incarnation, which changes on each startup. Older versions omit it. */
   readonly start?: DirectoryStart | undefined;
   /** The quota of the node's store. Older versions do not send it. */
@@ -53,6 +55,7 @@ const outdatedKey = "x-d-engine-outdated";
 const removedByKey = "x-d-engine-removed-by";
 const recordedAtKey = "x-d-engine-recorded-at";
 const logKey = "x-d-engine-log";
+const usableLevelKey = "x-d-engine-usable-level";
 const formerKey = "x-d-engine-former-directory";
 
 /** Encodes an identity as headers, which are sent with every request and response. */
@@ -103,7 +106,8 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
   const log = parseSummary(headers.get(logKey)[0]);
   const known = { ...who, ...readPlace(headers), ...readLimits(headers), ...(log && { log }) };
-  const identity = room === undefined ? known : { ...known, room };
+  const usableLevel = readIndex(headers, usableLevelKey);
+  const identity = { ...known, ...(room && { room }), ...(usableLevel && { usableLevel }) };
   const recordedAt = readIndex(headers, recordedAtKey);
   return { kind: "identity", identity: recordedAt ? { ...identity, recordedAt } : identity };
 }
@@ -134,6 +138,15 @@ export function recordedHeaders(
 ): CallHeaders {
   if (directory.instanceOf(id) !== instanceId) return own;
   return { ...own, [recordedAtKey]: String(directory.lastApplied) };
+}
+
+/** Adds the level that this node's directory can use, if that is below the level of its build. */
+export function usableLevelHeaders(
+  own: CallHeaders,
+  { featureLevel }: PeerIdentity,
+  usableLevel = featureLevel,
+): CallHeaders {
+  return usableLevel < featureLevel ? { ...own, [usableLevelKey]: String(usableLevel) } : own;
 }
 
 /** Adds a summary of this node's log, if there is one. */

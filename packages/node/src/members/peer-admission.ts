@@ -21,6 +21,7 @@ import {
   refusePeer,
   removalHeaders,
   removedReason,
+  usableLevelHeaders,
 } from "./handshake.js";
 import type { IncarnationTracker } from "./incarnation-tracker.js";
 import type { MemberGuard } from "./member-guard.js";
@@ -59,6 +60,8 @@ export interface PeerAdmissionOptions {
   readonly starts?: IncarnationTracker | undefined;
   /** Compares the logs of the two sides. */
   readonly logs?: LogComparison | undefined;
+  /** Returns the feature level that all processes of this node's directory support. @internal */
+  readonly usableLevel?: (() => number) | undefined;
   /** Reconnects to a member. The process that responds at its address is taken to be the member. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
   /** Called with the address that a member announces when it calls this node. */
@@ -102,15 +105,20 @@ export class PeerAdmission {
 
   /** Returns this node's identity headers for a call to `called`, or for a response. */
   ownHeaders(called?: NodeId): CallHeaders {
-    const { directory, logs } = this.#options;
+    const { directory, logs, usableLevel } = this.#options;
     const recorded = recordedHeaders(this.#ownHeaders, this.identity, directory);
-    const own = logHeaders(recorded, logs?.summary);
+    const own = usableLevelHeaders(
+      logHeaders(recorded, logs?.summary),
+      this.identity,
+      usableLevel?.(),
+    );
     return called === undefined ? own : formerHeaders(own, called, directory);
   }
 
-  /** Returns the feature level from the peer's last handshake, or 0 if there was none. */
+  /** Returns the usable feature level from the peer's last handshake, or 0 if there was none. */
   featureLevelOf(peer: NodeId): number {
-    return this.#peers.get(peer)?.featureLevel ?? 0;
+    const identity = this.#peers.get(peer);
+    return identity?.usableLevel ?? identity?.featureLevel ?? 0;
   }
 
   /** Returns the memory capacity from the peer's last handshake, if any. */

@@ -29,6 +29,7 @@ import { RESCUE_ADVICE } from "./rescue-advice.js";
 import { SilentVoters } from "./silent-voters.js";
 import { Succession } from "./succession.js";
 import { SystemStateMachine } from "./system-state-machine.js";
+import { type LevelObjection, UsableLevel } from "./usable-level.js";
 
 /** A transport that verifies the identity of each peer. */
 export interface PeerWay extends Transport {
@@ -42,7 +43,7 @@ export interface PeerWay extends Transport {
 /** The identity checks that `connect` needs to build a transport. */
 export type PeerWayParts = Pick<
   PeerAdmissionOptions,
-  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs" | "logs"
+  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs" | "logs" | "usableLevel"
 >;
 
 export interface MemberSetup<Result, Way extends PeerWay>
@@ -77,6 +78,8 @@ export interface MemberSetup<Result, Way extends PeerWay>
   readonly foundWithout?: readonly NodeId[] | undefined;
   /** Milliseconds of silence after which a member is replaced. @defaultValue 0 (never) */
   readonly replaceAfterMs?: number | undefined;
+  /** @internal */
+  readonly levelObjection?: LevelObjection | undefined;
 }
 
 /** A running cluster member: its driver and what it knows about its peers. */
@@ -107,7 +110,7 @@ export async function startMember<Result, Way extends PeerWay>(
   setup: MemberSetup<Result, Way>,
 ): Promise<Member<Result, Way>> {
   const { storage } = setup;
-  const { clusterId, nodeId, instanceId, bootstrap } = storage.identity;
+  const { nodeId, bootstrap } = storage.identity;
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Peers may connect before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
@@ -124,14 +127,13 @@ export async function startMember<Result, Way extends PeerWay>(
     data: integrity,
     isBeingAdded: (id) => directories.isBeingAdded(id),
   });
+  const usable = new UsableLevel(setup.levelObjection, () => stateMachine.level, setup.clock);
   const peers = setup.connect({
-    identity: {
-      ...{ clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL, start: starts.own },
-      ...{ room: setup.room, limits: setup.limits, ...setup.place },
-    },
+    identity: identityOf(setup, starts),
     starts,
     guard,
     logs: integrity,
+    usableLevel: () => usable.current,
     nowMs: () => setup.clock.nowMs(),
     directory: directories,
     onContact: (peer) => {
@@ -170,7 +172,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const witnessed = new FailureDetector({ ...setup, self: nodeId, leader: driver.leader });
   driver.ticks.subscribe(() => witnessed.tick());
   const instances = registrarOf(setup, stateMachine, witnessed, { driver, peers });
-  const features = featuresOf(setup, stateMachine, { driver, peers });
+  const features = featuresOf(setup, stateMachine, usable, { driver, peers });
   replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
   warnWithoutLeader(setup, stateMachine, driver);
   logAlarms(driver, setup.logger);
@@ -184,6 +186,15 @@ export async function startMember<Result, Way extends PeerWay>(
   recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
   return { driver, peers, instances, features, limits, founding, search, integrity, profileOf };
+}
+
+function identityOf<Result, Way extends PeerWay>(
+  { storage, room, limits, place }: MemberSetup<Result, Way>,
+  starts: IncarnationTracker,
+): PeerWayParts["identity"] {
+  const { clusterId, nodeId, instanceId } = storage.identity;
+  const who = { clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL, start: starts.own };
+  return { ...who, room, limits, ...place };
 }
 
 function announcedPlacesOf<Result, Way extends PeerWay>(
@@ -247,18 +258,27 @@ function registrarOf<Result, Way extends PeerWay>(
 }
 
 function featuresOf<Result, Way extends PeerWay>(
-  { logger = silentLogger }: MemberSetup<Result, Way>,
+  { logger = silentLogger, levelObjection }: MemberSetup<Result, Way>,
   records: SystemStateMachine<Result>,
+  usable: UsableLevel,
   { driver, peers }: Pick<Member<Result, Way>, "driver" | "peers">,
 ): FeatureLevels {
-  return new FeatureLevels({
-    self: driver.identity.nodeId,
+  const self = driver.identity.nodeId;
+  usable.onChange = () => {
+    for (const { id } of driver.configuration.members) if (id !== self) peers.reconnect?.(id);
+  };
+  driver.ticks.subscribe(() => usable.tick());
+  const levels = new FeatureLevels({
+    self,
+    objection: levelObjection,
     recorded: () => records.level,
     configuration: () => driver.status().configuration,
     announced: (id) => peers.admission.featureLevelOf(id),
     propose: (command) => driver.proposeSystem(command),
     logger,
   });
+  levels.onProcessJoined = () => usable.review();
+  return levels;
 }
 
 function limitsOf<Result, Way extends PeerWay>(

@@ -16,18 +16,24 @@ import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
  *
  *     0123456789abcdef      0.2.0
  *     g0123456789abcdef     0.3.0
- *     g123456789abcdefx     later releases; equally long, because socket paths are limited
+ *     g123456789abcdefx     0.4.0 and 0.5.0; equally long, because socket paths are limited
+ *     g123456789abcdefy     later releases
  */
 export const guestEnding = ".guest";
 export const leasesEnding = ".leases";
 
 export function drawGuestId(system: LocalSystem): string {
-  return `g${system.drawName().slice(1)}x`;
+  return `g${system.drawName().slice(1)}y`;
 }
 
 /** Whether a guest ID was drawn by version 0.2.0 or 0.3.0. */
 export function isOlderGuestId(id: string): boolean {
   return /^g?[0-9a-f]{16}$/.test(id);
+}
+
+/** Whether a guest ID was drawn by a version before 0.6.0, which cannot apply a counter's addition. */
+export function predatesCounters(id: string): boolean {
+  return isOlderGuestId(id) || id.endsWith("x");
 }
 
 /** Identifies the process that wrote a lease list. */

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { EngineError } from "@d-engine/core";
-import { EXCHANGE_LEVEL } from "@d-engine/kv/internal";
+import { COUNTER_LEVEL, EXCHANGE_LEVEL } from "@d-engine/kv/internal";
 import type { LocalSystem } from "@d-engine/storage";
 import { bestEffort, errnoOf, probeSocket, processExists } from "@d-engine/storage/internal";
 import {
@@ -10,20 +10,40 @@ import {
   leasesEnding,
   ownHeader,
   parseHeader,
+  predatesCounters,
   readLeaseList,
 } from "./lease-list.js";
 
 /**
- * Refuses the first exchange while a process of 0.3.0 shares the directory, because that process could
- * not take over afterwards. Workers use transactions meanwhile, and ask again every ten seconds.
+ * Refuses the first exchange or addition while a process that cannot apply it shares the directory,
+ * because that process could not take over afterwards. Workers and counters use transactions meanwhile,
+ * and ask again every ten seconds.
  */
 export function objectionOfOlderProcesses(
   level: number,
   lockDirectory: string,
   { pinned }: LocalSystem,
 ): EngineError | undefined {
-  if (level !== EXCHANGE_LEVEL) return undefined;
+  if (level < EXCHANGE_LEVEL) return undefined;
   const directory = pinned?.resolve(lockDirectory) ?? lockDirectory;
+  const older = level < COUNTER_LEVEL ? withoutExchanges(directory) : withoutCounters(directory);
+  if (older === undefined) return undefined;
+  const message = `this operation needs feature level ${level}, which ${older} does not support`;
+  return new EngineError("VERSION_MISMATCH", message);
+}
+
+function withoutCounters(directory: string): string | undefined {
+  const isOlder = (name: string): boolean =>
+    name.endsWith(guestEnding) && predatesCounters(name.slice(0, -guestEnding.length));
+  try {
+    return readdirSync(directory).some(isOlder) ? "a process of 0.5.0 or earlier" : undefined;
+  } catch (error) {
+    if (errnoOf(error) === undefined) throw error;
+    return isMissing(error) ? undefined : "a process that cannot be listed";
+  }
+}
+
+function withoutExchanges(directory: string): string | undefined {
   let older: number | undefined;
   // A process may exit, and remove its list, at any moment.
   bestEffort(() => {
@@ -36,9 +56,7 @@ export function objectionOfOlderProcesses(
       });
     }
   });
-  if (older === undefined) return undefined;
-  const message = `this operation needs feature level ${level}, which process ${older} does not support`;
-  return new EngineError("VERSION_MISMATCH", message);
+  return older === undefined ? undefined : `process ${older}`;
 }
 
 /**

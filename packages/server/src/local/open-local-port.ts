@@ -7,7 +7,6 @@ import { nodeClient } from "../node-client.js";
 import type { StartedKvNode } from "../started-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
 import { LocalPort } from "./local-port.js";
-import { objectionOfOlderProcesses } from "./older-processes.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
@@ -29,7 +28,6 @@ export async function openLocalPort(
   if (!node.driver.serving) return undefined;
   const { path = resolve(dataDir), system = localSystem, monitor } = directory ?? {};
   const lockDirectory = `${path}/${LOCK_NAME}`;
-  node.features.objection = (level) => objectionOfOlderProcesses(level, lockDirectory, system);
   const client = nodeClient(node, security, timeoutMs);
   const revoke = (id: number): Promise<unknown> => client.execute({ kind: "leaseRevoke", id });
   const isAlone = (): boolean => node.isOnlyMember;
@@ -41,9 +39,12 @@ export async function openLocalPort(
     lockDirectory,
     system,
     control,
-    // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
-    // their owners while they are alive.
-    onConnection: () => monitor?.guestConnected() && guests.look(),
+    onConnection: () => {
+      node.features.onProcessJoined?.();
+      // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
+      // their owners while they are alive.
+      if (monitor?.guestConnected()) guests.look();
+    },
     onGone: () => guests.look(),
     onBug: (error, method) =>
       logger.error(`${method} failed because of a bug in d-engine`, { error }),

@@ -38,6 +38,8 @@ export class SharedClient extends PrimaryClient {
     super(backend);
     this.#engine = engine;
     this.#backend = backend;
+    // A host forwards its writes to the leader of its cluster without a session.
+    this.writesExactlyOnce = engine.exactlyOnce && engine.listens !== true;
     this.standby = connection.client.standby = engine.standby;
     connection.onSession ??= sessionHolder(engine);
     this.#release = async () => {

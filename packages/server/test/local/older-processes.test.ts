@@ -7,7 +7,7 @@ import { type LocalSystem, localSystem } from "@d-engine/storage";
 import { LOCK_NAME, OwnedDirectory } from "@d-engine/storage/internal";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { formatLeaseList, type ListHeader, ownHeader } from "../../src/local/lease-list.js";
-import { hasOlderProcesses } from "../../src/local/older-processes.js";
+import { hasOlderProcesses, objectionOfOlderProcesses } from "../../src/local/older-processes.js";
 import { Presence } from "../../src/local/presence.js";
 
 const idOf020 = "0123456789abcdef";
@@ -111,5 +111,25 @@ describe.skipIf(process.platform !== "linux")("hasOlderProcesses (needs Unix soc
     } finally {
       await outcome.lock.release();
     }
+  });
+});
+
+describe.skipIf(process.platform !== "linux")("objectionOfOlderProcesses", () => {
+  const codeAt = (level: number) =>
+    objectionOfOlderProcesses(level, lockDirectory, localSystem)?.code;
+
+  it("refuses additions, but not exchanges, beside a process of 0.5.0", async () => {
+    const presence = await Presence.show(lockDirectory);
+    onTestFinished(() => presence.close());
+    expect(codeAt(12)).toBeUndefined();
+    await liveGuest("g123456789abcdefx");
+    expect([codeAt(11), codeAt(12)]).toEqual([undefined, "VERSION_MISMATCH"]);
+  });
+
+  it("refuses additions if it cannot list the processes", () => {
+    rmSync(lockDirectory, { recursive: true });
+    expect(codeAt(12)).toBeUndefined();
+    writeFileSync(lockDirectory, "");
+    expect(codeAt(12)).toBe("VERSION_MISMATCH");
   });
 });

@@ -7,7 +7,7 @@ import {
   type TxnOperationResult,
   type WriteCommand,
 } from "@d-engine/codec";
-import { type ExchangeCommand, emptyExchange } from "@d-engine/codec/internal";
+import { type AddCommand, type ExchangeCommand, emptyExchange } from "@d-engine/codec/internal";
 import { assertNever } from "@d-engine/core";
 import { toName } from "../workload/call.js";
 import { TwinExchange } from "./twin-exchange.js";
@@ -15,6 +15,7 @@ import { keysIn, readTwinRange } from "./twin-range.js";
 import {
   describeResult,
   implicitLeaseIdsFrom,
+  pairOf,
   shownLease,
   type TwinEvent,
   type TwinOutcome,
@@ -106,6 +107,8 @@ export class TwinStore {
         return this.#transact(command);
       case "exchange":
         return this.#exchange(command);
+      case "add":
+        return this.#add(command);
       case "leaseGrant":
         return this.#grant(command, index);
       case "leaseKeepAlive": {
@@ -175,6 +178,23 @@ export class TwinStore {
     ).run(command);
     const detail = describeResult(result ?? emptyExchange("unmet"));
     return { succeeded: result !== undefined, existed: false, refusal: undefined, detail };
+  }
+
+  #add({ key, increase, decrease, ttlMs }: AddCommand): Done {
+    const name = toName(key);
+    const held = this.records.get(name);
+    const text = held?.value ?? "0";
+    const before = /^(0|-?[1-9]\d*)$/.test(text) ? BigInt(text) : undefined;
+    const [up, down, max] = [BigInt(increase), BigInt(decrease), 2n ** 53n - 1n];
+    const isAdded = before !== undefined && before + up <= max && before - down >= -max;
+    if (isAdded)
+      this.#put(name, `${before + up - down}`, held?.lease ?? this.#createImplicitLease(ttlMs));
+    const record = this.records.get(name);
+    const entries = record === undefined ? [] : [pairOf(name, record, false)];
+    const revision = this.revision + Number(isAdded);
+    const read = { kind: "range", entries, count: entries.length, more: false, revision } as const;
+    const detail = describeResult({ kind: "txn", succeeded: isAdded, results: [read] });
+    return { succeeded: isAdded, existed: held !== undefined, refusal: undefined, detail };
   }
 
   #cannotRead(revision: number): boolean {

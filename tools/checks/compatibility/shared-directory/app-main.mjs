@@ -19,7 +19,7 @@ const load = (name) => (hasLib ? require(name) : import(pathToFileURL(require.re
 /** @type {typeof import("d-engine")} */
 const { EmbeddedEngine, SharedEngine } = await load("d-engine");
 /** @type {typeof import("@d-engine/coordination")} */
-const { acquireLock, tryLock } = await load(`${hasLib ? "" : "@"}d-engine/coordination`);
+const { acquireLock, counter, tryLock } = await load(`${hasLib ? "" : "@"}d-engine/coordination`);
 
 /** @typedef {keyof ReturnType<typeof openQueues>} Library */
 
@@ -103,6 +103,13 @@ export const commands = {
     const lock = await tryLock(client, name);
     await lock?.release();
     return lock === undefined;
+  },
+  /** Adds 1 to a counter `times` at once, and returns the results. @param {number} times */
+  async count(times) {
+    const visits = counter(client, "visits");
+    const results = await Promise.all(Array.from({ length: times }, () => visits.add()));
+    await visits.close();
+    return results;
   },
   /** Opens the queues, without starting a worker. Needs 0.3.0. */
   async openQueues() {

@@ -172,6 +172,18 @@ describe.each(RELEASES)(
           await takeLockFrom(bystander, successor, "of guest");
         });
 
+        it("counts together, and leaves a log that the guest process can take over", async ({
+          dir,
+        }) => {
+          const host = await hostForBoth(dir, first);
+          const guest = await dir.share(second);
+          const counts = await Promise.all([host, guest].map((app) => app.call("count", 3)));
+          expect(counts.flat().sort()).toEqual([1, 2, 3, 4, 5, 6]);
+          await host.kill();
+          expect(await agreedHost([guest])).toBe(guest);
+          expect(await guest.call("count", 1)).toEqual([7]);
+        });
+
         if (!release.hasJobs) return;
 
         it("runs every job once, with its data, while workers of both versions share the queues", async ({
@@ -389,6 +401,25 @@ describe.each(RELEASES)(
       });
 
     if (!release.sharesDirectories) return;
+
+    if (!isConverted)
+      it("is refused by the release after an addition to a counter, until it is restored", async ({
+        dir,
+      }) => {
+        const host = await dir.share("new");
+        await host.call("count", 2);
+        const late = await dir.share("old");
+        expect(await late.call("count", 1)).toEqual([3]);
+        const next = await dir.share("new");
+        await host.kill();
+        expect(await next.call("count", 1)).toEqual([4]);
+        expect(await agreedHost([late, next])).toBe(next);
+        await late.close();
+        await next.close();
+        await expect(dir.embed("old")).rejects.toMatchObject({ code: "VERSION_MISMATCH" });
+        await dir.restoreWith("old");
+        expect(await (await dir.embed("old")).call("count", 1)).toEqual([5]);
+      });
 
     if (isConverted)
       it("keeps format 1 while an old process lives, and is converted after the last one", async ({

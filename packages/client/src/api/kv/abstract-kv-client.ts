@@ -107,6 +107,8 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
 
   /** Set by an engine that can keep leases alive through a blocked event loop. @internal */
   standby: Standby | undefined;
+  /** Whether a lost response is recovered without the caller opening a session. @internal */
+  writesExactlyOnce = false;
   protected abstract readonly clock: Clock;
   protected readonly sessions = new Set<{ abandon(): void }>();
   readonly #leases = new Set<Lease>();

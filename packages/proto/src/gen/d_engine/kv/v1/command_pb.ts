@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/kv/v1/command.proto.
  */
 export const file_d_engine_kv_v1_command: GenFile = /*@__PURE__*/
-  fileDesc("ChxkX2VuZ2luZS9rdi92MS9jb21tYW5kLnByb3RvEg5kX2VuZ2luZS5rdi52MSK1BAoHQ29tbWFuZBIiCgN0eG4YASABKAsyEy5kX2VuZ2luZS5rdi52MS5UeG5IABIiCgNwdXQYAiABKAsyEy5kX2VuZ2luZS5rdi52MS5QdXRIABIzCgxkZWxldGVfcmFuZ2UYAyABKAsyGy5kX2VuZ2luZS5rdi52MS5EZWxldGVSYW5nZUgAEjEKC2xlYXNlX2dyYW50GAQgASgLMhouZF9lbmdpbmUua3YudjEuTGVhc2VHcmFudEgAEjoKEGxlYXNlX2tlZXBfYWxpdmUYBSABKAsyHi5kX2VuZ2luZS5rdi52MS5MZWFzZUtlZXBBbGl2ZUgAEjMKDGxlYXNlX3Jldm9rZRgGIAEoCzIbLmRfZW5naW5lLmt2LnYxLkxlYXNlUmV2b2tlSAASKgoHY29tcGFjdBgHIAEoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhY3RIABIoCgZleHBpcmUYCCABKAsyFi5kX2VuZ2luZS5rdi52MS5FeHBpcmVIABIkCgR0aW1lGAkgASgLMhQuZF9lbmdpbmUua3YudjEuVGltZUgAEioKBGF1dGgYCiABKAsyGi5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlSAASJgoFYmVnaW4YCyABKAsyFS5kX2VuZ2luZS5rdi52MS5CZWdpbkgAEiwKCGV4Y2hhbmdlGAwgASgLMhguZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VIAEILCglvcGVyYXRpb24itAEKA1R4bhIpCghjb21wYXJlcxgBIAMoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhcmUSLQoHc3VjY2VzcxgCIAMoCzIcLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvbhItCgdmYWlsdXJlGAMgAygLMhwuZF9lbmdpbmUua3YudjEuVHhuT3BlcmF0aW9uEhYKCXVubGltaXRlZBgEIAEoCEgAiAEBQgwKCl91bmxpbWl0ZWQiugMKB0NvbXBhcmUSLgoGdGFyZ2V0GAEgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5UYXJnZXQSLgoGcmVzdWx0GAIgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5SZXN1bHQSCwoDa2V5GAMgASgMEhYKCXJhbmdlX2VuZBgEIAEoDEgAiAEBEg4KBm51bWJlchgFIAEoBBINCgV2YWx1ZRgGIAEoDBISCgVhbGlhcxgHIAEoEEgBiAEBIocBCgZUYXJnZXQSEgoOVEFSR0VUX1ZFUlNJT04QABIaChZUQVJHRVRfQ1JFQVRFX1JFVklTSU9OEAESFwoTVEFSR0VUX01PRF9SRVZJU0lPThACEhAKDFRBUkdFVF9WQUxVRRADEhAKDFRBUkdFVF9MRUFTRRAEEhAKDFRBUkdFVF9DT1VOVBAFIlUKBlJlc3VsdBIQCgxSRVNVTFRfRVFVQUwQABISCg5SRVNVTFRfR1JFQVRFUhABEg8KC1JFU1VMVF9MRVNTEAISFAoQUkVTVUxUX05PVF9FUVVBTBADQgwKCl9yYW5nZV9lbmRCCAoGX2FsaWFzIsABCgxUeG5PcGVyYXRpb24SIgoDcHV0GAEgASgLMhMuZF9lbmdpbmUua3YudjEuUHV0SAASMwoMZGVsZXRlX3JhbmdlGAIgASgLMhsuZF9lbmdpbmUua3YudjEuRGVsZXRlUmFuZ2VIABImCgVyYW5nZRgDIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASIgoDdHhuGAQgASgLMhMuZF9lbmdpbmUua3YudjEuVHhuSABCCwoJb3BlcmF0aW9uIpQBCgNQdXQSCwoDa2V5GAEgASgMEg0KBXZhbHVlGAIgASgMEg0KBWxlYXNlGAMgASgEEg4KBnR0bF9tcxgEIAEoBBISCgprZWVwX2xlYXNlGAUgASgIEhIKCmtlZXBfdmFsdWUYBiABKAgSEwoLbGVhc2VfYWxpYXMYByABKBASFQoNZXhwaXJlc19hdF9tcxgIIAEoBCJmCgtEZWxldGVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESFgoJdW5saW1pdGVkGAMgASgISAGIAQFCDAoKX3JhbmdlX2VuZEIMCgpfdW5saW1pdGVkIpYBCgVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESDQoFbGltaXQYAyABKAQSEAoIcmV2aXNpb24YBCABKAQSEQoJa2V5c19vbmx5GAUgASgIEhIKCmNvdW50X29ubHkYBiABKAgSEgoKZGVzY2VuZGluZxgHIAEoCEIMCgpfcmFuZ2VfZW5kIloKCkxlYXNlR3JhbnQSCgoCaWQYASABKAQSDgoGdHRsX21zGAIgASgEEg8KB3Nlc3Npb24YAyABKAgSDQoFYWxpYXMYBCABKBASEAoIa2V5c19tYXgYBSABKAQiKwoOTGVhc2VLZWVwQWxpdmUSCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiKAoLTGVhc2VSZXZva2USCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiGwoHQ29tcGFjdBIQCghyZXZpc2lvbhgBIAEoBCI3CgZFeHBpcmUSLQoGbGVhc2VzGAEgAygLMh0uZF9lbmdpbmUua3YudjEuTGVhc2VEZWFkbGluZSIwCg1MZWFzZURlYWRsaW5lEgoKAmlkGAEgASgEEhMKC2RlYWRsaW5lX21zGAIgASgEIgYKBFRpbWUiMwoFQmVnaW4SFQoNZnJvbV9yZXZpc2lvbhgBIAEoBBITCgt0b19yZXZpc2lvbhgCIAEoBCKZBAoKQXV0aENoYW5nZRItCgRraW5kGAEgASgOMh8uZF9lbmdpbmUua3YudjEuQXV0aENoYW5nZS5LaW5kEgwKBHVzZXIYAiABKAwSDAoEcm9sZRgDIAEoDBILCgNrZXkYBCABKAwSFgoJcmFuZ2VfZW5kGAUgASgMSACIAQESKAoFcmlnaHQYBiABKA4yGS5kX2VuZ2luZS5rdi52MS5BdXRoUmlnaHQSDgoGc2VjcmV0GAcgASgMEg0KBXRva2VuGAggASgMEgwKBGV0Y2QYCSABKAgitQIKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEg8KC0tJTkRfRU5BQkxFEAESEAoMS0lORF9ESVNBQkxFEAISEQoNS0lORF9BRERfVVNFUhADEhQKEEtJTkRfREVMRVRFX1VTRVIQBBIVChFLSU5EX1NFVF9QQVNTV09SRBAFEhMKD0tJTkRfR1JBTlRfUk9MRRAGEhQKEEtJTkRfUkVWT0tFX1JPTEUQBxIRCg1LSU5EX0FERF9ST0xFEAgSFAoQS0lORF9ERUxFVEVfUk9MRRAJEhkKFUtJTkRfR1JBTlRfUEVSTUlTU0lPThAKEhoKFktJTkRfUkVWT0tFX1BFUk1JU1NJT04QCxISCg5LSU5EX0FERF9UT0tFThAMEhUKEUtJTkRfREVMRVRFX1RPS0VOEA1CDAoKX3JhbmdlX2VuZCKHCQoIRXhjaGFuZ2USDwoHd2FpdF9tcxgBIAEoBBIOCgZwcmVmaXgYAiABKAwSNgoKY29uZGl0aW9ucxgDIAMoCzIiLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLkNvbmRpdGlvbhIwCgdjaGFuZ2VzGAQgAygLMh8uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ2hhbmdlEiwKBXRyaW1zGAUgAygLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuVHJpbRIrCgR0YWtlGAYgASgLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuVGFrZRo7CglDb25kaXRpb24SCwoDa2V5GAEgASgMEhEKCXJhbmdlX2VuZBgCIAEoDBIOCgZudW1iZXIYAyABKAQahgEKBkNoYW5nZRI2Cgpjb25kaXRpb25zGAEgAygLMiIuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ29uZGl0aW9uEi4KBndyaXRlcxgCIAMoCzIeLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLldyaXRlEhQKDGhhc19yZXZpc2lvbhgDIAEoCBpCCgVXcml0ZRILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARIOCgZ0dGxfbXMYAyABKARCCAoGX3ZhbHVlGmEKBFRyaW0SDQoFaW5kZXgYASABKAwSLAoFc3RlcHMYAiADKAsyHS5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5TdGVwEgwKBGtlZXAYAyABKAQSDgoGYmVmb3JlGAQgASgMGrACCgRUYWtlEg0KBWluZGV4GAEgASgMEiwKBXN0ZXBzGAIgAygLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuU3RlcBINCgVjb3VudBgDIAEoBBI2Cgpjb25kaXRpb25zGAQgAygLMiIuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ29uZGl0aW9uEjIKBmxpbWl0cxgFIAMoCzIiLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLkNvbmRpdGlvbhIRCglhcmd1bWVudHMYBiADKAwSFAoMc2NhcmNlX2ZpZWxkGAcgASgMEhIKCnNjYXJjZV9tYXgYCCABKAQSDAoEcGVlaxgJIAEoDBIPCgd0aW1lX21zGAogASgEEhQKDHNlY29uZF9pbmRleBgLIAEoDBr0AQoEU3RlcBI0CgZhY3Rpb24YASABKA4yJC5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5TdGVwLkFjdGlvbhILCgNrZXkYAiABKAwSDQoFdmFsdWUYAyABKAwSDQoFZmllbGQYBCABKAwSDgoGdHRsX21zGAUgASgEEhMKC2lzX29wdGlvbmFsGAYgASgIImYKBkFjdGlvbhIRCg1BQ1RJT05fREVMRVRFEAASDgoKQUNUSU9OX1BVVBABEhAKDEFDVElPTl9NRVJHRRACEg8KC0FDVElPTl9SRUFEEAMSFgoSQUNUSU9OX1NUT1BfSUZfU0VUEAQi0AIKDkV4Y2hhbmdlUmVzdWx0Eg8KB2FwcGxpZWQYASADKAgSFgoOaXNfdHJpbV9iZWhpbmQYAiABKAgSMwoFdGFrZW4YAyADKAsyJC5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZVJlc3VsdC5FbnRyeRIxCgRzdG9wGAQgASgOMiMuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VSZXN1bHQuU3RvcBIOCgZwZWVrZWQYBSABKAwSDwoHdGltZV9tcxgGIAEoBBozCgVFbnRyeRILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSDgoGdmFsdWVzGAMgAygMIlcKBFN0b3ASDgoKU1RPUF9FTVBUWRAAEg0KCVNUT1BfTU9SRRABEg4KClNUT1BfU1RVQ0sQAhIOCgpTVE9QX1VOTUVUEAMSEAoMU1RPUF9FWFBJUkVEEAQiuAEKDUNvbW1hbmRSZXN1bHQSKAoDdHhuGAEgASgLMhkuZF9lbmdpbmUua3YudjEuVHhuUmVzdWx0SAASLAoFbGVhc2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5MZWFzZVJlc3VsdEgAEhEKB2RlbGV0ZWQYAyABKARIABIyCghleGNoYW5nZRgEIAEoCzIeLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlUmVzdWx0SABCCAoGcmVzdWx0ImYKCVR4blJlc3VsdBIRCglzdWNjZWVkZWQYASABKAgSMwoHcmVzdWx0cxgCIAMoCzIiLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvblJlc3VsdBIRCglyZXRyeV9ub3cYAyABKAgimAEKElR4bk9wZXJhdGlvblJlc3VsdBINCgNwdXQYASABKAhIABIRCgdkZWxldGVkGAIgASgESAASLAoFcmFuZ2UYAyABKAsyGy5kX2VuZ2luZS5rdi52MS5SYW5nZVJlc3VsdEgAEigKA3R4bhgEIAEoCzIZLmRfZW5naW5lLmt2LnYxLlR4blJlc3VsdEgAQggKBnJlc3VsdCIpCgtMZWFzZVJlc3VsdBIKCgJpZBgBIAEoBBIOCgZ0dGxfbXMYAiABKAQidQoIS2V5VmFsdWUSCwoDa2V5GAEgASgMEg0KBXZhbHVlGAIgASgMEhcKD2NyZWF0ZV9yZXZpc2lvbhgDIAEoBBIUCgxtb2RfcmV2aXNpb24YBCABKAQSDwoHdmVyc2lvbhgFIAEoBBINCgVsZWFzZRgGIAEoBCJnCgtSYW5nZVJlc3VsdBIpCgdlbnRyaWVzGAEgAygLMhguZF9lbmdpbmUua3YudjEuS2V5VmFsdWUSDQoFY291bnQYAiABKAQSDAoEbW9yZRgDIAEoCBIQCghyZXZpc2lvbhgEIAEoBCLbAQoFUXVlcnkSJgoFcmFuZ2UYASABKAsyFS5kX2VuZ2luZS5rdi52MS5SYW5nZUgAEj0KEmxlYXNlX3RpbWVfdG9fbGl2ZRgCIAEoCzIfLmRfZW5naW5lLmt2LnYxLkxlYXNlVGltZVRvTGl2ZUgAEi8KCmxlYXNlX2xpc3QYAyABKAsyGS5kX2VuZ2luZS5rdi52MS5MZWFzZUxpc3RIABIxCglzZWxlY3Rpb24YBCABKAsyHi5kX2VuZ2luZS5rdi52MS5SYW5nZVNlbGVjdGlvbkIHCgVxdWVyeSKsAwoOUmFuZ2VTZWxlY3Rpb24SPgoLc29ydF90YXJnZXQYBiABKA4yKS5kX2VuZ2luZS5rdi52MS5SYW5nZVNlbGVjdGlvbi5Tb3J0VGFyZ2V0Eh0KEG1pbl9tb2RfcmV2aXNpb24YCiABKARIAIgBARIdChBtYXhfbW9kX3JldmlzaW9uGAsgASgESAGIAQESIAoTbWluX2NyZWF0ZV9yZXZpc2lvbhgMIAEoBEgCiAEBEiAKE21heF9jcmVhdGVfcmV2aXNpb24YDSABKARIA4gBASJ+CgpTb3J0VGFyZ2V0EhMKD1NPUlRfVEFSR0VUX0tFWRAAEhcKE1NPUlRfVEFSR0VUX1ZFUlNJT04QARIWChJTT1JUX1RBUkdFVF9DUkVBVEUQAhITCg9TT1JUX1RBUkdFVF9NT0QQAxIVChFTT1JUX1RBUkdFVF9WQUxVRRAEQhMKEV9taW5fbW9kX3JldmlzaW9uQhMKEV9tYXhfbW9kX3JldmlzaW9uQhYKFF9taW5fY3JlYXRlX3JldmlzaW9uQhYKFF9tYXhfY3JlYXRlX3JldmlzaW9uIisKD0xlYXNlVGltZVRvTGl2ZRIKCgJpZBgBIAEoBBIMCgRrZXlzGAIgASgIIgsKCUxlYXNlTGlzdCKxAQoLUXVlcnlSZXN1bHQSLAoFcmFuZ2UYASABKAsyGy5kX2VuZ2luZS5rdi52MS5SYW5nZVJlc3VsdEgAEiwKBWxlYXNlGAIgASgLMhsuZF9lbmdpbmUua3YudjEuTGVhc2VTdGF0dXNIABIqCgZsZWFzZXMYAyABKAsyGC5kX2VuZ2luZS5rdi52MS5MZWFzZUlkc0gAEhAKCHNlbGVjdGVkGAQgASgIQggKBnJlc3VsdCJNCgtMZWFzZVN0YXR1cxIKCgJpZBgBIAEoBBIOCgZ0dGxfbXMYAiABKAQSFAoMcmVtYWluaW5nX21zGAMgASgEEgwKBGtleXMYBCADKAwiFwoITGVhc2VJZHMSCwoDaWRzGAEgAygEKlEKCUF1dGhSaWdodBITCg9BVVRIX1JJR0hUX1JFQUQQABIUChBBVVRIX1JJR0hUX1dSSVRFEAESGQoVQVVUSF9SSUdIVF9SRUFEX1dSSVRFEAJiBnByb3RvMw");
+  fileDesc("ChxkX2VuZ2luZS9rdi92MS9jb21tYW5kLnByb3RvEg5kX2VuZ2luZS5rdi52MSLZBAoHQ29tbWFuZBIiCgN0eG4YASABKAsyEy5kX2VuZ2luZS5rdi52MS5UeG5IABIiCgNwdXQYAiABKAsyEy5kX2VuZ2luZS5rdi52MS5QdXRIABIzCgxkZWxldGVfcmFuZ2UYAyABKAsyGy5kX2VuZ2luZS5rdi52MS5EZWxldGVSYW5nZUgAEjEKC2xlYXNlX2dyYW50GAQgASgLMhouZF9lbmdpbmUua3YudjEuTGVhc2VHcmFudEgAEjoKEGxlYXNlX2tlZXBfYWxpdmUYBSABKAsyHi5kX2VuZ2luZS5rdi52MS5MZWFzZUtlZXBBbGl2ZUgAEjMKDGxlYXNlX3Jldm9rZRgGIAEoCzIbLmRfZW5naW5lLmt2LnYxLkxlYXNlUmV2b2tlSAASKgoHY29tcGFjdBgHIAEoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhY3RIABIoCgZleHBpcmUYCCABKAsyFi5kX2VuZ2luZS5rdi52MS5FeHBpcmVIABIkCgR0aW1lGAkgASgLMhQuZF9lbmdpbmUua3YudjEuVGltZUgAEioKBGF1dGgYCiABKAsyGi5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlSAASJgoFYmVnaW4YCyABKAsyFS5kX2VuZ2luZS5rdi52MS5CZWdpbkgAEiwKCGV4Y2hhbmdlGAwgASgLMhguZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VIABIiCgNhZGQYDSABKAsyEy5kX2VuZ2luZS5rdi52MS5BZGRIAEILCglvcGVyYXRpb24itAEKA1R4bhIpCghjb21wYXJlcxgBIAMoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhcmUSLQoHc3VjY2VzcxgCIAMoCzIcLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvbhItCgdmYWlsdXJlGAMgAygLMhwuZF9lbmdpbmUua3YudjEuVHhuT3BlcmF0aW9uEhYKCXVubGltaXRlZBgEIAEoCEgAiAEBQgwKCl91bmxpbWl0ZWQiugMKB0NvbXBhcmUSLgoGdGFyZ2V0GAEgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5UYXJnZXQSLgoGcmVzdWx0GAIgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5SZXN1bHQSCwoDa2V5GAMgASgMEhYKCXJhbmdlX2VuZBgEIAEoDEgAiAEBEg4KBm51bWJlchgFIAEoBBINCgV2YWx1ZRgGIAEoDBISCgVhbGlhcxgHIAEoEEgBiAEBIocBCgZUYXJnZXQSEgoOVEFSR0VUX1ZFUlNJT04QABIaChZUQVJHRVRfQ1JFQVRFX1JFVklTSU9OEAESFwoTVEFSR0VUX01PRF9SRVZJU0lPThACEhAKDFRBUkdFVF9WQUxVRRADEhAKDFRBUkdFVF9MRUFTRRAEEhAKDFRBUkdFVF9DT1VOVBAFIlUKBlJlc3VsdBIQCgxSRVNVTFRfRVFVQUwQABISCg5SRVNVTFRfR1JFQVRFUhABEg8KC1JFU1VMVF9MRVNTEAISFAoQUkVTVUxUX05PVF9FUVVBTBADQgwKCl9yYW5nZV9lbmRCCAoGX2FsaWFzIsABCgxUeG5PcGVyYXRpb24SIgoDcHV0GAEgASgLMhMuZF9lbmdpbmUua3YudjEuUHV0SAASMwoMZGVsZXRlX3JhbmdlGAIgASgLMhsuZF9lbmdpbmUua3YudjEuRGVsZXRlUmFuZ2VIABImCgVyYW5nZRgDIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASIgoDdHhuGAQgASgLMhMuZF9lbmdpbmUua3YudjEuVHhuSABCCwoJb3BlcmF0aW9uIpQBCgNQdXQSCwoDa2V5GAEgASgMEg0KBXZhbHVlGAIgASgMEg0KBWxlYXNlGAMgASgEEg4KBnR0bF9tcxgEIAEoBBISCgprZWVwX2xlYXNlGAUgASgIEhIKCmtlZXBfdmFsdWUYBiABKAgSEwoLbGVhc2VfYWxpYXMYByABKBASFQoNZXhwaXJlc19hdF9tcxgIIAEoBCJmCgtEZWxldGVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESFgoJdW5saW1pdGVkGAMgASgISAGIAQFCDAoKX3JhbmdlX2VuZEIMCgpfdW5saW1pdGVkIpYBCgVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESDQoFbGltaXQYAyABKAQSEAoIcmV2aXNpb24YBCABKAQSEQoJa2V5c19vbmx5GAUgASgIEhIKCmNvdW50X29ubHkYBiABKAgSEgoKZGVzY2VuZGluZxgHIAEoCEIMCgpfcmFuZ2VfZW5kIloKCkxlYXNlR3JhbnQSCgoCaWQYASABKAQSDgoGdHRsX21zGAIgASgEEg8KB3Nlc3Npb24YAyABKAgSDQoFYWxpYXMYBCABKBASEAoIa2V5c19tYXgYBSABKAQiKwoOTGVhc2VLZWVwQWxpdmUSCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiKAoLTGVhc2VSZXZva2USCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiGwoHQ29tcGFjdBIQCghyZXZpc2lvbhgBIAEoBCI3CgZFeHBpcmUSLQoGbGVhc2VzGAEgAygLMh0uZF9lbmdpbmUua3YudjEuTGVhc2VEZWFkbGluZSIwCg1MZWFzZURlYWRsaW5lEgoKAmlkGAEgASgEEhMKC2RlYWRsaW5lX21zGAIgASgEIgYKBFRpbWUiMwoFQmVnaW4SFQoNZnJvbV9yZXZpc2lvbhgBIAEoBBITCgt0b19yZXZpc2lvbhgCIAEoBCJdCgNBZGQSCwoDa2V5GAEgASgMEhAKCGluY3JlYXNlGAIgASgEEhAKCGRlY3JlYXNlGAMgASgEEg4KBnR0bF9tcxgEIAEoBBIVCg1leHBpcmVzX2F0X21zGAUgASgEIpkECgpBdXRoQ2hhbmdlEi0KBGtpbmQYASABKA4yHy5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlLktpbmQSDAoEdXNlchgCIAEoDBIMCgRyb2xlGAMgASgMEgsKA2tleRgEIAEoDBIWCglyYW5nZV9lbmQYBSABKAxIAIgBARIoCgVyaWdodBgGIAEoDjIZLmRfZW5naW5lLmt2LnYxLkF1dGhSaWdodBIOCgZzZWNyZXQYByABKAwSDQoFdG9rZW4YCCABKAwSDAoEZXRjZBgJIAEoCCK1AgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDwoLS0lORF9FTkFCTEUQARIQCgxLSU5EX0RJU0FCTEUQAhIRCg1LSU5EX0FERF9VU0VSEAMSFAoQS0lORF9ERUxFVEVfVVNFUhAEEhUKEUtJTkRfU0VUX1BBU1NXT1JEEAUSEwoPS0lORF9HUkFOVF9ST0xFEAYSFAoQS0lORF9SRVZPS0VfUk9MRRAHEhEKDUtJTkRfQUREX1JPTEUQCBIUChBLSU5EX0RFTEVURV9ST0xFEAkSGQoVS0lORF9HUkFOVF9QRVJNSVNTSU9OEAoSGgoWS0lORF9SRVZPS0VfUEVSTUlTU0lPThALEhIKDktJTkRfQUREX1RPS0VOEAwSFQoRS0lORF9ERUxFVEVfVE9LRU4QDUIMCgpfcmFuZ2VfZW5kIocJCghFeGNoYW5nZRIPCgd3YWl0X21zGAEgASgEEg4KBnByZWZpeBgCIAEoDBI2Cgpjb25kaXRpb25zGAMgAygLMiIuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ29uZGl0aW9uEjAKB2NoYW5nZXMYBCADKAsyHy5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5DaGFuZ2USLAoFdHJpbXMYBSADKAsyHS5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5UcmltEisKBHRha2UYBiABKAsyHS5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5UYWtlGjsKCUNvbmRpdGlvbhILCgNrZXkYASABKAwSEQoJcmFuZ2VfZW5kGAIgASgMEg4KBm51bWJlchgDIAEoBBqGAQoGQ2hhbmdlEjYKCmNvbmRpdGlvbnMYASADKAsyIi5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5Db25kaXRpb24SLgoGd3JpdGVzGAIgAygLMh4uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuV3JpdGUSFAoMaGFzX3JldmlzaW9uGAMgASgIGkIKBVdyaXRlEgsKA2tleRgBIAEoDBISCgV2YWx1ZRgCIAEoDEgAiAEBEg4KBnR0bF9tcxgDIAEoBEIICgZfdmFsdWUaYQoEVHJpbRINCgVpbmRleBgBIAEoDBIsCgVzdGVwcxgCIAMoCzIdLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLlN0ZXASDAoEa2VlcBgDIAEoBBIOCgZiZWZvcmUYBCABKAwasAIKBFRha2USDQoFaW5kZXgYASABKAwSLAoFc3RlcHMYAiADKAsyHS5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5TdGVwEg0KBWNvdW50GAMgASgEEjYKCmNvbmRpdGlvbnMYBCADKAsyIi5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5Db25kaXRpb24SMgoGbGltaXRzGAUgAygLMiIuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ29uZGl0aW9uEhEKCWFyZ3VtZW50cxgGIAMoDBIUCgxzY2FyY2VfZmllbGQYByABKAwSEgoKc2NhcmNlX21heBgIIAEoBBIMCgRwZWVrGAkgASgMEg8KB3RpbWVfbXMYCiABKAQSFAoMc2Vjb25kX2luZGV4GAsgASgMGvQBCgRTdGVwEjQKBmFjdGlvbhgBIAEoDjIkLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLlN0ZXAuQWN0aW9uEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBINCgVmaWVsZBgEIAEoDBIOCgZ0dGxfbXMYBSABKAQSEwoLaXNfb3B0aW9uYWwYBiABKAgiZgoGQWN0aW9uEhEKDUFDVElPTl9ERUxFVEUQABIOCgpBQ1RJT05fUFVUEAESEAoMQUNUSU9OX01FUkdFEAISDwoLQUNUSU9OX1JFQUQQAxIWChJBQ1RJT05fU1RPUF9JRl9TRVQQBCLQAgoORXhjaGFuZ2VSZXN1bHQSDwoHYXBwbGllZBgBIAMoCBIWCg5pc190cmltX2JlaGluZBgCIAEoCBIzCgV0YWtlbhgDIAMoCzIkLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlUmVzdWx0LkVudHJ5EjEKBHN0b3AYBCABKA4yIy5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZVJlc3VsdC5TdG9wEg4KBnBlZWtlZBgFIAEoDBIPCgd0aW1lX21zGAYgASgEGjMKBUVudHJ5EgsKA2tleRgBIAEoDBINCgV2YWx1ZRgCIAEoDBIOCgZ2YWx1ZXMYAyADKAwiVwoEU3RvcBIOCgpTVE9QX0VNUFRZEAASDQoJU1RPUF9NT1JFEAESDgoKU1RPUF9TVFVDSxACEg4KClNUT1BfVU5NRVQQAxIQCgxTVE9QX0VYUElSRUQQBCK4AQoNQ29tbWFuZFJlc3VsdBIoCgN0eG4YASABKAsyGS5kX2VuZ2luZS5rdi52MS5UeG5SZXN1bHRIABIsCgVsZWFzZRgCIAEoCzIbLmRfZW5naW5lLmt2LnYxLkxlYXNlUmVzdWx0SAASEQoHZGVsZXRlZBgDIAEoBEgAEjIKCGV4Y2hhbmdlGAQgASgLMh4uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VSZXN1bHRIAEIICgZyZXN1bHQiZgoJVHhuUmVzdWx0EhEKCXN1Y2NlZWRlZBgBIAEoCBIzCgdyZXN1bHRzGAIgAygLMiIuZF9lbmdpbmUua3YudjEuVHhuT3BlcmF0aW9uUmVzdWx0EhEKCXJldHJ5X25vdxgDIAEoCCKYAQoSVHhuT3BlcmF0aW9uUmVzdWx0Eg0KA3B1dBgBIAEoCEgAEhEKB2RlbGV0ZWQYAiABKARIABIsCgVyYW5nZRgDIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASKAoDdHhuGAQgASgLMhkuZF9lbmdpbmUua3YudjEuVHhuUmVzdWx0SABCCAoGcmVzdWx0IikKC0xlYXNlUmVzdWx0EgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBCJ1CghLZXlWYWx1ZRILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSFwoPY3JlYXRlX3JldmlzaW9uGAMgASgEEhQKDG1vZF9yZXZpc2lvbhgEIAEoBBIPCgd2ZXJzaW9uGAUgASgEEg0KBWxlYXNlGAYgASgEImcKC1JhbmdlUmVzdWx0EikKB2VudHJpZXMYASADKAsyGC5kX2VuZ2luZS5rdi52MS5LZXlWYWx1ZRINCgVjb3VudBgCIAEoBBIMCgRtb3JlGAMgASgIEhAKCHJldmlzaW9uGAQgASgEItsBCgVRdWVyeRImCgVyYW5nZRgBIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASPQoSbGVhc2VfdGltZV90b19saXZlGAIgASgLMh8uZF9lbmdpbmUua3YudjEuTGVhc2VUaW1lVG9MaXZlSAASLwoKbGVhc2VfbGlzdBgDIAEoCzIZLmRfZW5naW5lLmt2LnYxLkxlYXNlTGlzdEgAEjEKCXNlbGVjdGlvbhgEIAEoCzIeLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uQgcKBXF1ZXJ5IqwDCg5SYW5nZVNlbGVjdGlvbhI+Cgtzb3J0X3RhcmdldBgGIAEoDjIpLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uLlNvcnRUYXJnZXQSHQoQbWluX21vZF9yZXZpc2lvbhgKIAEoBEgAiAEBEh0KEG1heF9tb2RfcmV2aXNpb24YCyABKARIAYgBARIgChNtaW5fY3JlYXRlX3JldmlzaW9uGAwgASgESAKIAQESIAoTbWF4X2NyZWF0ZV9yZXZpc2lvbhgNIAEoBEgDiAEBIn4KClNvcnRUYXJnZXQSEwoPU09SVF9UQVJHRVRfS0VZEAASFwoTU09SVF9UQVJHRVRfVkVSU0lPThABEhYKElNPUlRfVEFSR0VUX0NSRUFURRACEhMKD1NPUlRfVEFSR0VUX01PRBADEhUKEVNPUlRfVEFSR0VUX1ZBTFVFEARCEwoRX21pbl9tb2RfcmV2aXNpb25CEwoRX21heF9tb2RfcmV2aXNpb25CFgoUX21pbl9jcmVhdGVfcmV2aXNpb25CFgoUX21heF9jcmVhdGVfcmV2aXNpb24iKwoPTGVhc2VUaW1lVG9MaXZlEgoKAmlkGAEgASgEEgwKBGtleXMYAiABKAgiCwoJTGVhc2VMaXN0IrEBCgtRdWVyeVJlc3VsdBIsCgVyYW5nZRgBIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASLAoFbGVhc2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5MZWFzZVN0YXR1c0gAEioKBmxlYXNlcxgDIAEoCzIYLmRfZW5naW5lLmt2LnYxLkxlYXNlSWRzSAASEAoIc2VsZWN0ZWQYBCABKAhCCAoGcmVzdWx0Ik0KC0xlYXNlU3RhdHVzEgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBBIUCgxyZW1haW5pbmdfbXMYAyABKAQSDAoEa2V5cxgEIAMoDCIXCghMZWFzZUlkcxILCgNpZHMYASADKAQqUQoJQXV0aFJpZ2h0EhMKD0FVVEhfUklHSFRfUkVBRBAAEhQKEEFVVEhfUklHSFRfV1JJVEUQARIZChVBVVRIX1JJR0hUX1JFQURfV1JJVEUQAmIGcHJvdG8z");
 
 /**
  * A replicated command.
@@ -108,6 +108,14 @@ export type Command = Message<"d_engine.kv.v1.Command"> & {
      */
     value: Exchange;
     case: "exchange";
+  } | {
+    /**
+     * Requires feature level 12.
+     *
+     * @generated from field: d_engine.kv.v1.Add add = 13;
+     */
+    value: Add;
+    case: "add";
   } | { case: undefined; value?: undefined };
 };
 
@@ -674,6 +682,49 @@ export const BeginSchema: GenMessage<Begin> = /*@__PURE__*/
   messageDesc(file_d_engine_kv_v1_command, 14);
 
 /**
+ * Adds `increase - decrease` to the decimal integer that a key holds. A missing key counts as 0. It
+ * fails and changes nothing if the key holds anything else, or if either amount alone would take the
+ * value beyond 2^53 - 1 or -(2^53 - 1). The result is a `TxnResult` with one range, the key afterwards.
+ *
+ * @generated from message d_engine.kv.v1.Add
+ */
+export type Add = Message<"d_engine.kv.v1.Add"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * @generated from field: uint64 increase = 2;
+   */
+  increase: bigint;
+
+  /**
+   * @generated from field: uint64 decrease = 3;
+   */
+  decrease: bigint;
+
+  /**
+   * As in `Put`, but only if the key is created. An existing key keeps its lease or expiry.
+   *
+   * @generated from field: uint64 ttl_ms = 4;
+   */
+  ttlMs: bigint;
+
+  /**
+   * @generated from field: uint64 expires_at_ms = 5;
+   */
+  expiresAtMs: bigint;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Add.
+ * Use `create(AddSchema)` to create a new message.
+ */
+export const AddSchema: GenMessage<Add> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 15);
+
+/**
  * A change to users, roles, permissions or tokens. Names are ASCII unless `etcd` is set. Passwords
  * and tokens appear only as verifiers, never in plain text.
  *
@@ -738,7 +789,7 @@ export type AuthChange = Message<"d_engine.kv.v1.AuthChange"> & {
  * Use `create(AuthChangeSchema)` to create a new message.
  */
 export const AuthChangeSchema: GenMessage<AuthChange> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 15);
+  messageDesc(file_d_engine_kv_v1_command, 16);
 
 /**
  * @generated from enum d_engine.kv.v1.AuthChange.Kind
@@ -838,7 +889,7 @@ export enum AuthChange_Kind {
  * Describes the enum d_engine.kv.v1.AuthChange.Kind.
  */
 export const AuthChange_KindSchema: GenEnum<AuthChange_Kind> = /*@__PURE__*/
-  enumDesc(file_d_engine_kv_v1_command, 15, 0);
+  enumDesc(file_d_engine_kv_v1_command, 16, 0);
 
 /**
  * The request of a queue's worker. It applies `changes`, then `trims`, then `take`, in one revision.
@@ -892,7 +943,7 @@ export type Exchange = Message<"d_engine.kv.v1.Exchange"> & {
  * Use `create(ExchangeSchema)` to create a new message.
  */
 export const ExchangeSchema: GenMessage<Exchange> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16);
+  messageDesc(file_d_engine_kv_v1_command, 17);
 
 /**
  * Without `range_end`, the key's mod revision must be `number`, which is 0 for a missing key.
@@ -922,7 +973,7 @@ export type Exchange_Condition = Message<"d_engine.kv.v1.Exchange.Condition"> & 
  * Use `create(Exchange_ConditionSchema)` to create a new message.
  */
 export const Exchange_ConditionSchema: GenMessage<Exchange_Condition> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 0);
+  messageDesc(file_d_engine_kv_v1_command, 17, 0);
 
 /**
  * Applied only if all its conditions hold, and the command would not change a key twice.
@@ -954,7 +1005,7 @@ export type Exchange_Change = Message<"d_engine.kv.v1.Exchange.Change"> & {
  * Use `create(Exchange_ChangeSchema)` to create a new message.
  */
 export const Exchange_ChangeSchema: GenMessage<Exchange_Change> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 1);
+  messageDesc(file_d_engine_kv_v1_command, 17, 1);
 
 /**
  * @generated from message d_engine.kv.v1.Exchange.Write
@@ -983,7 +1034,7 @@ export type Exchange_Write = Message<"d_engine.kv.v1.Exchange.Write"> & {
  * Use `create(Exchange_WriteSchema)` to create a new message.
  */
 export const Exchange_WriteSchema: GenMessage<Exchange_Write> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 2);
+  messageDesc(file_d_engine_kv_v1_command, 17, 2);
 
 /**
  * Deletes the first entries, and runs the steps for each, until `keep` are left and none is before
@@ -1018,7 +1069,7 @@ export type Exchange_Trim = Message<"d_engine.kv.v1.Exchange.Trim"> & {
  * Use `create(Exchange_TrimSchema)` to create a new message.
  */
 export const Exchange_TrimSchema: GenMessage<Exchange_Trim> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 3);
+  messageDesc(file_d_engine_kv_v1_command, 17, 3);
 
 /**
  * Deletes up to `count` entries from the front, and runs the steps for each. It stops early after
@@ -1102,7 +1153,7 @@ export type Exchange_Take = Message<"d_engine.kv.v1.Exchange.Take"> & {
  * Use `create(Exchange_TakeSchema)` to create a new message.
  */
 export const Exchange_TakeSchema: GenMessage<Exchange_Take> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 4);
+  messageDesc(file_d_engine_kv_v1_command, 17, 4);
 
 /**
  * `key` and `value` are templates with up to 16 variables. A variable is a format and a name between
@@ -1153,7 +1204,7 @@ export type Exchange_Step = Message<"d_engine.kv.v1.Exchange.Step"> & {
  * Use `create(Exchange_StepSchema)` to create a new message.
  */
 export const Exchange_StepSchema: GenMessage<Exchange_Step> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16, 5);
+  messageDesc(file_d_engine_kv_v1_command, 17, 5);
 
 /**
  * @generated from enum d_engine.kv.v1.Exchange.Step.Action
@@ -1196,7 +1247,7 @@ export enum Exchange_Step_Action {
  * Describes the enum d_engine.kv.v1.Exchange.Step.Action.
  */
 export const Exchange_Step_ActionSchema: GenEnum<Exchange_Step_Action> = /*@__PURE__*/
-  enumDesc(file_d_engine_kv_v1_command, 16, 5, 0);
+  enumDesc(file_d_engine_kv_v1_command, 17, 5, 0);
 
 /**
  * @generated from message d_engine.kv.v1.ExchangeResult
@@ -1242,7 +1293,7 @@ export type ExchangeResult = Message<"d_engine.kv.v1.ExchangeResult"> & {
  * Use `create(ExchangeResultSchema)` to create a new message.
  */
 export const ExchangeResultSchema: GenMessage<ExchangeResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 17);
+  messageDesc(file_d_engine_kv_v1_command, 18);
 
 /**
  * @generated from message d_engine.kv.v1.ExchangeResult.Entry
@@ -1272,7 +1323,7 @@ export type ExchangeResult_Entry = Message<"d_engine.kv.v1.ExchangeResult.Entry"
  * Use `create(ExchangeResult_EntrySchema)` to create a new message.
  */
 export const ExchangeResult_EntrySchema: GenMessage<ExchangeResult_Entry> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 17, 0);
+  messageDesc(file_d_engine_kv_v1_command, 18, 0);
 
 /**
  * Why no further entry was taken.
@@ -1320,7 +1371,7 @@ export enum ExchangeResult_Stop {
  * Describes the enum d_engine.kv.v1.ExchangeResult.Stop.
  */
 export const ExchangeResult_StopSchema: GenEnum<ExchangeResult_Stop> = /*@__PURE__*/
-  enumDesc(file_d_engine_kv_v1_command, 17, 0);
+  enumDesc(file_d_engine_kv_v1_command, 18, 0);
 
 /**
  * The details of a command's outcome that `WriteResult` does not cover.
@@ -1365,7 +1416,7 @@ export type CommandResult = Message<"d_engine.kv.v1.CommandResult"> & {
  * Use `create(CommandResultSchema)` to create a new message.
  */
 export const CommandResultSchema: GenMessage<CommandResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 18);
+  messageDesc(file_d_engine_kv_v1_command, 19);
 
 /**
  * @generated from message d_engine.kv.v1.TxnResult
@@ -1396,7 +1447,7 @@ export type TxnResult = Message<"d_engine.kv.v1.TxnResult"> & {
  * Use `create(TxnResultSchema)` to create a new message.
  */
 export const TxnResultSchema: GenMessage<TxnResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 19);
+  messageDesc(file_d_engine_kv_v1_command, 20);
 
 /**
  * @generated from message d_engine.kv.v1.TxnOperationResult
@@ -1439,7 +1490,7 @@ export type TxnOperationResult = Message<"d_engine.kv.v1.TxnOperationResult"> & 
  * Use `create(TxnOperationResultSchema)` to create a new message.
  */
 export const TxnOperationResultSchema: GenMessage<TxnOperationResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 20);
+  messageDesc(file_d_engine_kv_v1_command, 21);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseResult
@@ -1461,7 +1512,7 @@ export type LeaseResult = Message<"d_engine.kv.v1.LeaseResult"> & {
  * Use `create(LeaseResultSchema)` to create a new message.
  */
 export const LeaseResultSchema: GenMessage<LeaseResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 21);
+  messageDesc(file_d_engine_kv_v1_command, 22);
 
 /**
  * @generated from message d_engine.kv.v1.KeyValue
@@ -1503,7 +1554,7 @@ export type KeyValue = Message<"d_engine.kv.v1.KeyValue"> & {
  * Use `create(KeyValueSchema)` to create a new message.
  */
 export const KeyValueSchema: GenMessage<KeyValue> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 22);
+  messageDesc(file_d_engine_kv_v1_command, 23);
 
 /**
  * @generated from message d_engine.kv.v1.RangeResult
@@ -1541,7 +1592,7 @@ export type RangeResult = Message<"d_engine.kv.v1.RangeResult"> & {
  * Use `create(RangeResultSchema)` to create a new message.
  */
 export const RangeResultSchema: GenMessage<RangeResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 23);
+  messageDesc(file_d_engine_kv_v1_command, 24);
 
 /**
  * A range read or lease query.
@@ -1586,7 +1637,7 @@ export type Query = Message<"d_engine.kv.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 24);
+  messageDesc(file_d_engine_kv_v1_command, 25);
 
 /**
  * Filters and sorts the keys of a range before the limit is applied. `Range.descending` puts the
@@ -1629,7 +1680,7 @@ export type RangeSelection = Message<"d_engine.kv.v1.RangeSelection"> & {
  * Use `create(RangeSelectionSchema)` to create a new message.
  */
 export const RangeSelectionSchema: GenMessage<RangeSelection> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 25);
+  messageDesc(file_d_engine_kv_v1_command, 26);
 
 /**
  * @generated from enum d_engine.kv.v1.RangeSelection.SortTarget
@@ -1665,7 +1716,7 @@ export enum RangeSelection_SortTarget {
  * Describes the enum d_engine.kv.v1.RangeSelection.SortTarget.
  */
 export const RangeSelection_SortTargetSchema: GenEnum<RangeSelection_SortTarget> = /*@__PURE__*/
-  enumDesc(file_d_engine_kv_v1_command, 25, 0);
+  enumDesc(file_d_engine_kv_v1_command, 26, 0);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseTimeToLive
@@ -1689,7 +1740,7 @@ export type LeaseTimeToLive = Message<"d_engine.kv.v1.LeaseTimeToLive"> & {
  * Use `create(LeaseTimeToLiveSchema)` to create a new message.
  */
 export const LeaseTimeToLiveSchema: GenMessage<LeaseTimeToLive> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 26);
+  messageDesc(file_d_engine_kv_v1_command, 27);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseList
@@ -1702,7 +1753,7 @@ export type LeaseList = Message<"d_engine.kv.v1.LeaseList"> & {
  * Use `create(LeaseListSchema)` to create a new message.
  */
 export const LeaseListSchema: GenMessage<LeaseList> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 27);
+  messageDesc(file_d_engine_kv_v1_command, 28);
 
 /**
  * @generated from message d_engine.kv.v1.QueryResult
@@ -1744,7 +1795,7 @@ export type QueryResult = Message<"d_engine.kv.v1.QueryResult"> & {
  * Use `create(QueryResultSchema)` to create a new message.
  */
 export const QueryResultSchema: GenMessage<QueryResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 28);
+  messageDesc(file_d_engine_kv_v1_command, 29);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseStatus
@@ -1780,7 +1831,7 @@ export type LeaseStatus = Message<"d_engine.kv.v1.LeaseStatus"> & {
  * Use `create(LeaseStatusSchema)` to create a new message.
  */
 export const LeaseStatusSchema: GenMessage<LeaseStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 29);
+  messageDesc(file_d_engine_kv_v1_command, 30);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseIds
@@ -1797,7 +1848,7 @@ export type LeaseIds = Message<"d_engine.kv.v1.LeaseIds"> & {
  * Use `create(LeaseIdsSchema)` to create a new message.
  */
 export const LeaseIdsSchema: GenMessage<LeaseIds> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 30);
+  messageDesc(file_d_engine_kv_v1_command, 31);
 
 /**
  * @generated from enum d_engine.kv.v1.AuthRight
