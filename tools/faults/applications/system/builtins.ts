@@ -44,7 +44,8 @@ export function asyncHooksModule(thread: Thread) {
 export function childProcessModule(thread: Thread) {
   const { process } = thread;
   const spawn = (_program: "flock", _args: unknown, { stdio }: { readonly stdio: unknown[] }) => {
-    const child = new EventEmitter();
+    // The child has already ended when its parent could try to kill it.
+    const child = Object.assign(new EventEmitter(), { kill: () => false });
     const file = process.descriptors.get(Number(stdio[3]))!;
     const { hasFlock } = process.machine.traits;
     if (hasFlock) file.inode.lockedBy ??= file;
