@@ -160,10 +160,10 @@ export class AppProcess {
     this.scene.note(`${this.name}: ${text}`);
   }
 
-  #isExcused({ code, outcome }: EngineError, { sinceMs }: PendingCall): boolean {
+  #isExcused({ outcome }: EngineError, { sinceMs }: PendingCall): boolean {
     const { troubles, lastExitMs } = this.scene;
-    if (this.state === "stopping" || troubles.excuseCall(sinceMs, this.nowMs)) return true;
-    if (code === "WAIT_TIMEOUT") return troubles.excuseLoss(this.system.pid, sinceMs, this.nowMs);
+    if (this.state === "stopping" || troubles.excuseCall(this.system.pid, sinceMs, this.nowMs))
+      return true;
     // The host may have begun to stop some time before the call.
     const hostMayHaveChanged = troubles.calmMs(lastExitMs, sinceMs) < closeMsMax;
     return (

@@ -18,6 +18,8 @@ export interface Trouble {
 
 /** A shorter trouble excuses no timeout and no lost lease. */
 const harmlessMs = 1_000;
+/** A process that blocks for longer can lose the session of its writes. */
+const ownBlockMsMax = 15_000;
 
 /** The troubles of a run. They decide which failures and delays the rules excuse. */
 export class Troubles {
@@ -39,8 +41,9 @@ export class Troubles {
     return toMs - fromMs - this.#troubledMs(fromMs, toMs, () => true);
   }
 
-  /** Whether a call may fail. A host that is merely blocked only makes it wait. */
-  excuseCall(fromMs: number, toMs: number): boolean {
+  /** Whether a call of a process may fail. A host that is merely blocked only makes it wait. */
+  excuseCall(pid: number, fromMs: number, toMs: number): boolean {
+    if (this.#troubledMs(fromMs, toMs, (one) => one.pid === pid) >= ownBlockMsMax) return true;
     return this.#excuse(fromMs, toMs, ({ kind }) => kind !== "block");
   }
 

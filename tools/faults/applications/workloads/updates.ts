@@ -31,9 +31,11 @@ export class Updates {
     const shares = new Map(processes.map((process) => [process, 0]));
     const sinceMs = world.nowMs;
     let left = fairShare * processes.length;
+    // A contest can be shorter than one preemption.
+    const isPreempted = processes.some(({ system }) => system.machine.traits.preemption > 0);
     const judge = (): void => {
       const isDisturbed = troubles.calmMs(sinceMs, world.nowMs) < world.nowMs - sinceMs;
-      if (isDisturbed || this.#scene.lastExitMs >= sinceMs) return;
+      if (isDisturbed || isPreempted || this.#scene.lastExitMs >= sinceMs) return;
       this.#scene.count(`${subject} contests`);
       if (Math.min(...shares.values()) >= fairShare / 4) return;
       this.#scene.report(
