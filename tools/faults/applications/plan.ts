@@ -50,6 +50,8 @@ export interface PlannedEvent {
   readonly action: Action;
   /** The processes begin to write this long before the action. */
   readonly leadMs: number;
+  /** Whether one process then sends more writes at once than may be in flight. */
+  readonly floods?: boolean;
   readonly ambush: Ambush | undefined;
 }
 
@@ -103,6 +105,8 @@ function drawProgram(random: Prng, index: number): Program {
     inThread: random.chance(0.15),
     mayHost: index === 0 || random.chance(0.9),
     exactlyOnce: random.chance(0.92),
+    // A host that does not listen hands over to such a process.
+    ...(random.chance(0.08) && { listen: "127.0.0.1:9081" }),
   };
   const tasks = TASKS.filter((task) => random.chance(task === "writes" ? 0.8 : 0.35));
   return { settings, tasks, startMs: random.logUniform(0.1, 500) };
@@ -116,7 +120,7 @@ function drawEvent(random: Prng, atMs: number, programs: number): PlannedEvent {
     changesProcesses && random.chance(0.5)
       ? { ...drawFault(random, programs), target: random.below(programs), afterCalls }
       : undefined;
-  return { atMs, action, leadMs: random.logUniform(0.1, 30), ambush };
+  return { atMs, action, leadMs: random.logUniform(0.1, 30), floods: random.chance(0.01), ambush };
 }
 
 function drawAction(random: Prng, programs: number): Action {

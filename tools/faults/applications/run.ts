@@ -109,11 +109,12 @@ class Run {
     return this.#reads.unfinished ?? this.#locks.unfinished ?? this.#jobs.unfinished;
   }
 
-  #schedule({ atMs, leadMs, action, ambush }: PlannedEvent): void {
+  #schedule({ atMs, leadMs, floods = false, action, ambush }: PlannedEvent): void {
     const scene = this.#scene;
     const supervisor = this.#supervisor;
     scene.world.scheduleAt(atMs - leadMs, () => {
       scene.busyUntilMs = atMs + busyMs;
+      scene.floods = floods;
       for (const process of supervisor.living) process.stir();
     });
     scene.world.scheduleAt(atMs, () => {

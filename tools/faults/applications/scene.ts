@@ -33,6 +33,8 @@ export class Scene {
   isQuiet = false;
   /** Until then, programs write almost without a pause. */
   busyUntilMs = 0;
+  /** If set, the next process that writes sends over a thousand writes at once. */
+  floods = false;
   /** When a process last stopped, ended or lost its disk, any of which can change the host. */
   lastExitMs = Number.NEGATIVE_INFINITY;
   readonly #print: ((line: string) => void) | undefined;

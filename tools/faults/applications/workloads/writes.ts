@@ -1,3 +1,4 @@
+import type { CallOptions } from "d-engine";
 import type { AppProcess, Result } from "../app-process.js";
 import type { Scene } from "../scene.js";
 import { EPOCH_MS } from "../system/timers.js";
@@ -8,6 +9,8 @@ import { QUEUE_NAME } from "./jobs.js";
 export const SHARED_KEYS = ["shared/a", "shared/b"];
 /** More than the store searches before it makes a write wait for their expiry. */
 const backlogKeys = 10_000;
+/** More than a guest may have in flight. */
+const floodWrites = 1_300;
 
 interface Write {
   readonly tag: string;
@@ -43,13 +46,14 @@ export class Writes {
     const entries: Write[] = [];
     const sendOne = (): Promise<unknown> => {
       const kind = random.weighted(weights);
-      if (kind === "add") return this.#send(process, "add", (tag) => jobs.add(tag));
+      if (kind === "add")
+        return this.#send(process, "add", (tag, options) => jobs.add(tag, options));
       if (kind === "entry") return this.#putOrDelete(process, entries);
       const key = random.pick(SHARED_KEYS);
-      return this.#send(process, kind, async (tag) => {
+      return this.#send(process, kind, async (tag, options) => {
         const { revision } = await (kind === "put"
-          ? client.put(key, tag)
-          : client.txn().then({ kind: "put", key, value: tag }).commit());
+          ? client.put(key, tag, options)
+          : client.txn().then({ kind: "put", key, value: tag }).commit(options));
         this.acknowledged.set(key, Math.max(revision, this.acknowledged.get(key) ?? 0));
       });
     };
@@ -57,7 +61,9 @@ export class Writes {
       // Around an event, the pauses grow, so that writes meet each phase of a takeover.
       let pauseMs = random.logUniform(0.2, 5);
       do {
-        const burst = Promise.all(Array.from({ length: random.between(1, 4) }, sendOne));
+        const length = this.#scene.floods ? floodWrites : random.between(1, 4);
+        this.#scene.floods = false;
+        const burst = Promise.all(Array.from({ length }, sendOne));
         if (random.chance(0.15)) await burst;
         await process.sleep(pauseMs);
         pauseMs *= random.uniform(1, 4);
@@ -137,17 +143,31 @@ export class Writes {
   async #send(
     process: AppProcess,
     kind: Write["kind"],
-    call: (tag: string) => Promise<unknown>,
+    call: (tag: string, options: CallOptions | undefined) => Promise<unknown>,
     undoes?: Write,
   ): Promise<void> {
     const tag = `write ${this.#all.length}`;
     const write: Write = { tag, kind, process, undoes, outcome: "unknown" };
     this.#all.push(write);
     process.note(`sends ${tag} (${kind})`);
-    write.outcome = (await process.attempt(`${tag} (${kind})`, call(tag))).outcome;
+    const options = drawBounds(process);
+    const limits = { mayFail: () => options !== undefined };
+    write.outcome = (await process.attempt(`${tag} (${kind})`, call(tag, options), limits)).outcome;
     process.note(`${tag} is ${write.outcome}`);
     if (write.outcome === "done") this.#scene.count("writes");
   }
+}
+
+/** A few writes have a short timeout, or are canceled. They may fail, but must not pass another. */
+function drawBounds(process: AppProcess): CallOptions | undefined {
+  const { random } = process.system;
+  if (!random.chance(0.06)) return undefined;
+  const timeoutMs = Math.ceil(random.logUniform(0.5, 2_000));
+  if (random.chance(0.7)) return { timeoutMs };
+  const canceled = new AbortController();
+  const reason = new process.library.EngineError("OUTCOME_UNKNOWN", "the program canceled it");
+  void process.sleep(timeoutMs).then(() => canceled.abort(reason));
+  return { signal: canceled.signal };
 }
 
 function nameOf({ tag, kind, process }: Write): string {
