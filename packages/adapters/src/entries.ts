@@ -47,18 +47,22 @@ export class Entries {
     return typeof key === "string" ? key : hashedKey(this.#claim.prefix, name);
   }
 
-  /** Like `keyOf`, but keeps using a long plain key that 0.2.0 stored under a raised key limit. */
-  async locate(name: string): Promise<Bytes> {
+  /**
+   * Like `keyOf`, but keeps using a long plain key that 0.2.0 stored under a raised key limit. Returns
+   * a promise only if it must read. A write must await nothing else, or a later call could pass it.
+   */
+  locate(name: string): Bytes | Promise<Bytes> {
     const key = this.keyOf(name);
     if (typeof key === "string" || !this.isInScope(name)) return key;
     const plain = this.prefix + String(name).slice(this.#scope.length);
     if (!isLong(plain) || isNested(this.#claim, plain)) return key;
-    try {
-      return (await this.#exists(plain)) ? plain : key;
-    } catch (error) {
-      if (isEngineError(error, "INVALID_REQUEST")) return key;
-      throw error;
-    }
+    return this.#exists(plain).then(
+      (exists) => (exists ? plain : key),
+      (error: unknown) => {
+        if (isEngineError(error, "INVALID_REQUEST")) return key;
+        throw error;
+      },
+    );
   }
 
   isInScope(name: string): boolean {
@@ -66,7 +70,8 @@ export class Entries {
   }
 
   async get(name: string): Promise<string | undefined> {
-    const key = await this.locate(name);
+    const located = this.locate(name);
+    const key = located instanceof Promise ? await located : located;
     return textIn(key, await this.#client.get(key));
   }
 
@@ -86,7 +91,8 @@ export class Entries {
    * applied in the same write.
    */
   async set(name: string, text: string, endsMs: number, ...also: TxnStep[]): Promise<void> {
-    const key = await this.locate(name);
+    const located = this.locate(name);
+    const key = located instanceof Promise ? await located : located;
     const value = storedValue(key, name, text);
     await this.#writes.until<unknown>(endsMs, (expiry) => {
       if (also.length === 0) return this.#client.put(key, value, expiry);
@@ -99,7 +105,8 @@ export class Entries {
 
   /** Like `set`, but does nothing unless the entry still holds `expected`. */
   async replace(name: string, expected: string, text: string, endsMs: number): Promise<void> {
-    const key = await this.locate(name);
+    const located = this.locate(name);
+    const key = located instanceof Promise ? await located : located;
     await this.#writes.until(endsMs, (expiry) => {
       return this.#client
         .txn()
@@ -111,7 +118,9 @@ export class Entries {
 
   /** Resolves to whether the entry existed. */
   async delete(name: string): Promise<boolean> {
-    return await this.#client.delete(await this.locate(name));
+    const located = this.locate(name);
+    const key = located instanceof Promise ? await located : located;
+    return await this.#client.delete(key);
   }
 
   /** Yields the entries whose names start with `base`. With `namesOnly`, texts may be empty. */

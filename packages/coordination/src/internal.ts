@@ -24,6 +24,16 @@ export { checked } from "./map/codec.js";
 export { type ProcessInfo, processLabel, processOf } from "./ownership/process-label.js";
 export { timeOfId } from "./ownership/shared-lease.js";
 export { checkLeaseTtl } from "./ownership/shared-lease-pool.js";
+export { type ClientGate, gateOf, isPromised, StartGate } from "./promised/start-gate.js";
+export {
+  absentClient,
+  configures,
+  type EarlyCall,
+  type Route,
+  streams,
+  waits,
+  withClient,
+} from "./promised/with-client.js";
 export { isCheck, isClient } from "./recipe-checks.js";
 export { recipePrefix, recipesRoot } from "./recipe-keys.js";
 export { dateMsOf, internalsOf, loggerOf, pausedMsOf, runningOn, scopeOf } from "./recipe-ports.js";

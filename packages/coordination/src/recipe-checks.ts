@@ -1,9 +1,12 @@
 import { checkOf, isText } from "@d-engine/client/internal";
+import { isPromised } from "./promised/start-gate.js";
 import { isStandardSchema } from "./validate/standard-schema.js";
 
-/** Validates the `client` argument of a coordination recipe. */
-export const isClient = checkOf("a client from engine.client() or connect()", (value) => {
-  return typeof value === "object" && value !== null && "txn" in value;
+const aClient = "a client from engine.client() or connect()";
+
+/** Validates the `client` argument of a coordination recipe, which may be a promise. */
+export const isClient = checkOf(aClient, (value) => {
+  return typeof value === "object" && value !== null && ("txn" in value || isPromised(value));
 });
 
 export const isCodec = checkOf("a codec with encode and decode", (value) => {
@@ -18,3 +21,12 @@ export const isCheck = checkOf("a Standard Schema, a function or an object with 
 
 /** Validators for `client` and `name`, the first two arguments of most coordination recipes. */
 export const recipeChecks = { client: isClient, name: isText } as const;
+
+/** Like `recipeChecks`, for a public constructor. Only its factory function takes a promise. */
+export const constructorChecks = {
+  client: checkOf(
+    aClient,
+    (value) => typeof value === "object" && value !== null && "txn" in value,
+  ),
+  name: isText,
+} as const;

@@ -1,10 +1,12 @@
 import type { RemoteClient } from "@d-engine/client";
 import { connectAdminLike } from "@d-engine/client/internal";
 import { type Health, readHealth } from "@d-engine/console/internal";
-import { EngineError } from "@d-engine/core";
+import { isPromised } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
 import type { Engine } from "./engine.js";
+import { isRemote, sourceGate } from "./store-source.js";
 
-const timeoutMs = 5_000;
+const timeoutMsMax = 5_000;
 
 /**
  * Returns what the console's overview shows: the problems of the node, the store, the backups, the
@@ -14,12 +16,30 @@ const timeoutMs = 5_000;
  * It also reports the workers and schedules of `source` that have stopped or cannot work. Only their
  * own process knows that, so call it in each process that has some.
  *
+ * `source` may be a promise. If it is still pending after the five seconds, that is a problem of the node.
+ *
  * @example
  * const { problems } = await checkHealth(engine);
  * for (const { area, name, message } of problems) console.warn(area, name, message);
  * @throws EngineError `INVALID_REQUEST` if `source` is neither an engine nor a client from `connect`
  */
-export async function checkHealth(source: Engine | RemoteClient): Promise<Health> {
+export async function checkHealth(
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
+): Promise<Health> {
+  if (!isPromised(source)) return await healthOf(source, timeoutMsMax);
+  try {
+    return await sourceGate(source).call({ timeoutMs: timeoutMsMax }, (given, left) =>
+      healthOf(given, left.timeoutMs),
+    );
+  } catch (error) {
+    if (!isEngineError(error, "WAIT_TIMEOUT")) throw error;
+    const status = () => Promise.reject(error);
+    const health = await readHealth({ client: undefined, status, timeoutMs: timeoutMsMax });
+    return { ...health, unchecked: ["The queues, schedules and locks were not checked."] };
+  }
+}
+
+async function healthOf(source: Engine | RemoteClient, timeoutMs: number): Promise<Health> {
   if (isRemote("checkHealth", source)) {
     await using admin = connectAdminLike(source);
     return await readHealth({ client: source, status: () => admin.status(), timeoutMs });
@@ -29,12 +49,4 @@ export async function checkHealth(source: Engine | RemoteClient): Promise<Health
     status: () => source.admin.status(),
     timeoutMs,
   });
-}
-
-/** Avoids `instanceof`, because a development server may load this package twice. */
-export function isRemote(call: string, source: Engine | RemoteClient): source is RemoteClient {
-  if ("connectOptions" in Object(source)) return true;
-  if (typeof Object(source).client === "function") return false;
-  const message = `${call}: pass an engine, or a client from connect(), but not engine.client()`;
-  throw new EngineError("INVALID_REQUEST", message);
 }

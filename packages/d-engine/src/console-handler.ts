@@ -66,7 +66,7 @@ export interface ConsoleHandlerOptions<Request = ConsoleRequest> {
  * @throws EngineError `INVALID_REQUEST` if `source` or an option is invalid, or an option is unknown
  */
 export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
-  source: Engine | RemoteClient,
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
   options: ConsoleHandlerOptions<Request> = {},
 ): ConsoleHandler<Request> {
   const mounted = mount("consoleHandler", source, options);
@@ -89,7 +89,7 @@ export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
  *   The handler rejects with this code if its argument is not a `Request`.
  */
 export function consoleFetchHandler<Given extends Request = Request>(
-  source: Engine | RemoteClient,
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
   options: ConsoleHandlerOptions<Given> = {},
 ): (request: Given) => Promise<Response> {
   const mounted = mount("consoleFetchHandler", source, options);
@@ -105,7 +105,7 @@ export function consoleFetchHandler<Given extends Request = Request>(
 
 function mount<Request extends object>(
   call: string,
-  source: Engine | RemoteClient,
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
   options: ConsoleHandlerOptions<Request>,
 ): MountedConsole<Request> {
   return new MountedConsole({ ...settingsOf(call, options), store: lazyStoreOf(call, source) });

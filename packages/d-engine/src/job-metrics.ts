@@ -1,17 +1,18 @@
 import type { RemoteClient } from "@d-engine/client";
 import { readJobMetrics, within } from "@d-engine/console/internal";
+import { isPromised } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { readingsText } from "@d-engine/server/internal";
-import { isRemote } from "./check-health.js";
 import type { Engine } from "./engine.js";
+import { isRemote, sourceGate } from "./store-source.js";
 
 /** Prometheus gives up on a scrape after this long, by default. */
-const timeoutMs = 10_000;
+const timeoutMsMax = 10_000;
 
 /**
  * Returns the metrics of all queues and schedules in Prometheus's text format. Serve them as
  * `text/plain` on a private route. They come from the store, so every process reports the same
- * figures, and the counters survive restarts.
+ * figures, and the counters survive restarts. `source` may be a promise.
  *
  * It covers up to 100 queues of each kind and 100 schedules. If there are more, or the user may
  * not list some, `d_engine_queues_omitted` or `d_engine_schedules_omitted` is 1.
@@ -24,7 +25,16 @@ const timeoutMs = 10_000;
  *   `PERMISSION_DENIED` if the user may list neither queues nor schedules; `INVALID_REQUEST` if
  *   `source` is neither an engine nor a client from `connect`
  */
-export async function jobMetrics(source: Engine | RemoteClient): Promise<string> {
+export async function jobMetrics(
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
+): Promise<string> {
+  if (!isPromised(source)) return await metricsOf(source, timeoutMsMax);
+  return await sourceGate(source).call({ timeoutMs: timeoutMsMax }, (given, left) =>
+    metricsOf(given, left.timeoutMs),
+  );
+}
+
+async function metricsOf(source: Engine | RemoteClient, timeoutMs: number): Promise<string> {
   const [client, { clusterId: cluster }] = isRemote("jobMetrics", source)
     ? [source, source.connectOptions]
     : [source.client(), source.identity];

@@ -1,15 +1,30 @@
 import type { ClusterAdmin, RemoteClient } from "@d-engine/client";
 import { type AbstractKvClient, connectAdminLike } from "@d-engine/client/internal";
 import { MountedStore } from "@d-engine/console/internal";
-import { isRemote } from "./check-health.js";
+import { isPromised } from "@d-engine/coordination/internal";
 import type { Engine } from "./engine.js";
 import type { EngineHandle } from "./engine-handle.js";
+import { isRemote, sourceGate } from "./store-source.js";
+
+/** How long a request waits for an engine that is still starting. */
+const startMsMax = 30_000;
 
 /** One per source, so that a handler made for each request neither leaks nor escapes the limits. */
 const stores = new WeakMap<object, MountedStore>();
 
 /** Checks `source`, and returns a function that connects the console to it on first use. */
-export function lazyStoreOf(call: string, source: Engine | RemoteClient): () => MountedStore {
+export function lazyStoreOf(
+  call: string,
+  source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
+): () => MountedStore | Promise<MountedStore> {
+  if (isPromised(source)) {
+    const gate = sourceGate(source);
+    const storeOf = (given: Engine | RemoteClient) => lazyStoreOf(call, given)();
+    return () =>
+      gate.value === undefined
+        ? gate.call({ timeoutMs: startMsMax }, storeOf)
+        : storeOf(gate.value);
+  }
   const open = isRemote(call, source) ? () => remoteStore(source) : () => engineStore(source);
   return () => {
     const store = stores.get(source) ?? open();

@@ -4,7 +4,7 @@ import { isClient } from "@d-engine/coordination/internal";
 import type { BackendFactory, IQueueBackend, WorkerOptions } from "bullmq";
 import { Backend } from "./backend.js";
 import { DEFAULT_PREFIX } from "./queue-keys.js";
-import { Batcher, batcherOf } from "./store/batcher.js";
+import { batcherOf } from "./store/batcher.js";
 
 /** Options for `bullmqBackend`. */
 export interface BullmqBackendOptions {
@@ -20,8 +20,8 @@ export interface BullmqBackendOptions {
 const isTtl = checkOf("a positive integer", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 1;
 });
-const checkClient = declareCall("bullmqBackend", { client: isClient });
-const checkOptions = declareCall("bullmqBackend", {
+const checkBackend = declareCall("bullmqBackend", {
+  client: isClient,
   options: isOptions<BullmqBackendOptions>({ ttlMs: isTtl }),
 });
 
@@ -40,14 +40,8 @@ export function bullmqBackend(
   client: EngineClient | PromiseLike<EngineClient>,
   options: BullmqBackendOptions = {},
 ): BackendFactory<IQueueBackend> {
-  checkOptions({ options });
-  const checked = (given: EngineClient): EngineClient => {
-    checkClient({ client: given });
-    return given;
-  };
-  const store = isPromise(client)
-    ? new Batcher(Promise.resolve(client).then(checked))
-    : batcherOf(checked(client));
+  checkBackend({ client, options });
+  const store = batcherOf(client);
   const ttlMs = options?.ttlMs ?? undefined;
   return (
     name,
@@ -57,8 +51,4 @@ export function bullmqBackend(
     const qualifiedName = `${given.prefix ?? DEFAULT_PREFIX}:${name}`;
     return new Backend({ store, qualifiedName, options: given, isWorker, ttlMs });
   };
-}
-
-function isPromise(value: unknown): value is PromiseLike<EngineClient> {
-  return typeof Reflect.get(Object(value), "then") === "function";
 }

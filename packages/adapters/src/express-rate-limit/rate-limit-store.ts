@@ -1,6 +1,6 @@
 import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/client";
 import { declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
+import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { textOf } from "../entries.js";
 import { ttlOf } from "../expiry.js";
@@ -61,11 +61,20 @@ const checkRateLimitStore = declareCall("rateLimitStore", {
  * app.use(rateLimit({ windowMs: 60_000, limit: 100, store: rateLimitStore(client) }));
  */
 export function rateLimitStore(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   options: RateLimitStoreOptions = {},
 ): RateLimitStore {
   checkRateLimitStore({ client, options });
-  return new EngineRateLimitStore(client, options?.prefix ?? undefined);
+  const prefix = options?.prefix ?? undefined;
+  return withClient<RateLimitStore>(client, (given) => new EngineRateLimitStore(given, prefix), {
+    prefix: "read",
+    init: configures,
+    get: waits(),
+    increment: waits(),
+    decrement: waits(),
+    resetKey: waits(),
+    resetAll: waits(),
+  });
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
+import { isClient, streams, waits, withClient } from "@d-engine/coordination/internal";
 import session from "express-session";
 import { Entries } from "../entries.js";
 import { claimPrefix } from "../prefix-claims.js";
@@ -47,26 +47,39 @@ const checkSessionStore = declareCall("sessionStore", {
  * app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
  */
 export function sessionStore(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   options: SessionStoreOptions = {},
 ): Required<Pick<session.Store, "all" | "clear" | "length" | "touch">> & session.Store {
   checkSessionStore({ client, options });
   return new EngineSessionStore(client, options ?? {});
 }
 
+type SessionEntries = Pick<
+  Entries,
+  "prefix" | "get" | "set" | "replace" | "delete" | "clear" | "list"
+>;
 type Data = session.SessionData;
 type Sessions = Record<string, Data>;
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
 class EngineSessionStore extends session.Store {
-  readonly #entries: Entries;
+  readonly #entries: SessionEntries;
   readonly #ttlMs: number;
   readonly #touchAfterMs: number | undefined;
 
-  constructor(client: EngineClient, options: SessionStoreOptions) {
+  constructor(client: EngineClient | PromiseLike<EngineClient>, options: SessionStoreOptions) {
     super();
-    const claim = claimPrefix(client, options.prefix ?? "session/", "sessionStore");
-    this.#entries = new Entries(client, claim);
+    const prefix = options.prefix ?? "session/";
+    const create = (given: EngineClient): SessionEntries =>
+      new Entries(given, claimPrefix(given, prefix, "sessionStore"));
+    this.#entries = withClient(client, create, {
+      get: waits(),
+      set: waits(),
+      replace: waits(),
+      delete: waits(),
+      clear: waits(),
+      list: streams(),
+    });
     this.#ttlMs = options.ttlMs ?? 86_400_000;
     this.#touchAfterMs = options.touchAfterMs;
   }

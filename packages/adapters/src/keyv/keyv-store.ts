@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { EngineClient } from "@d-engine/client";
 import { declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
+import { isClient, streams, waits, withClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { Entries } from "../entries.js";
 import { claimPrefix, type PrefixClaim } from "../prefix-claims.js";
@@ -54,9 +54,23 @@ const checkKeyvStore = declareCall("keyvStore", {
  * const cache = new Keyv({ store: keyvStore(client) });
  * await cache.set("user/7", { name: "Anna" }, 60_000);
  */
-export function keyvStore(client: EngineClient, options: KeyvStoreOptions = {}): KeyvStore {
+export function keyvStore(
+  client: EngineClient | PromiseLike<EngineClient>,
+  options: KeyvStoreOptions = {},
+): KeyvStore {
   checkKeyvStore({ client, options });
-  return new EngineKeyvStore(client, options?.prefix ?? "keyv/");
+  const prefix = options?.prefix ?? "keyv/";
+  const create = (given: EngineClient) => new EngineKeyvStore(given, prefix);
+  return withClient<Omit<KeyvStore, keyof EventEmitter>>(client, create, {
+    namespace: "write",
+    get: waits(),
+    getMany: waits(),
+    has: waits(),
+    set: waits(),
+    delete: waits(),
+    clear: waits(),
+    iterator: streams(),
+  }) as KeyvStore;
 }
 
 /**

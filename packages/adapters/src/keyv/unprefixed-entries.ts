@@ -42,7 +42,11 @@ export class UnprefixedEntries {
   }
 
   async delete(entries: Entries, name: string): Promise<boolean> {
-    const own: TxnStep = { kind: "delete", keys: await entries.locate(name) };
+    const located = entries.locate(name);
+    const own: TxnStep = {
+      kind: "delete",
+      keys: located instanceof Promise ? await located : located,
+    };
     const { results } = await this.#client
       .txn()
       .if({ key: clearedKey(entries), exists: false })

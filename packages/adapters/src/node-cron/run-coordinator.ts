@@ -1,6 +1,12 @@
 import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { claim, isClient, isSkippedByBuild } from "@d-engine/coordination/internal";
+import {
+  claim,
+  isClient,
+  isSkippedByBuild,
+  waits,
+  withClient,
+} from "@d-engine/coordination/internal";
 import { keyOf } from "../entry-keys.js";
 import { TTL_MS_MAX } from "../expiry.js";
 import { claimPrefix } from "../prefix-claims.js";
@@ -55,10 +61,14 @@ const checkRunCoordinator = declareCall("runCoordinator", {
  * cron.schedule("0 3 * * *", () => deleteOldFiles(), { name: "cleanup", distributed: true });
  */
 export function runCoordinator(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   options: RunCoordinatorOptions = {},
 ): RunCoordinator {
   checkRunCoordinator({ client, options });
+  return withClient(client, (given) => newCoordinator(given, options), { shouldRun: waits() });
+}
+
+function newCoordinator(client: EngineClient, options: RunCoordinatorOptions): RunCoordinator {
   const prefix = claimPrefix(client, options?.prefix ?? "node-cron/", "runCoordinator");
   const keepMs = options?.keepMs ?? 3_600_000;
   return {

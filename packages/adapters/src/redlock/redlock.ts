@@ -10,7 +10,13 @@ import {
   shownArgument,
   txnParts,
 } from "@d-engine/client/internal";
-import { isClient, programDateMsOf } from "@d-engine/coordination/internal";
+import {
+  absentClient,
+  type ClientGate,
+  gateOf,
+  isClient,
+  programDateMsOf,
+} from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { ttlOf } from "../expiry.js";
 import { type Applied, type Operation, repeat, type Success } from "./attempts.js";
@@ -48,10 +54,21 @@ type Routine<Result> = (signal: RedlockAbortSignal) => Promise<Result> | Result;
  */
 export class Redlock extends EventEmitter {
   readonly settings: Settings;
-  readonly #client: EngineClient;
+  #client: EngineClient;
+  /** Set until a promise of the client has resolved. */
+  #gate: ClientGate | undefined;
 
-  /** Takes a client or, as in redlock, an array of one. The cluster provides its own quorum. */
-  constructor(client: EngineClient | readonly [EngineClient], settings: Partial<Settings> = {}) {
+  /**
+   * Takes a client, a promise of a client or, as in redlock, an array of one. The cluster provides its own
+   * quorum.
+   */
+  constructor(
+    client:
+      | EngineClient
+      | PromiseLike<EngineClient>
+      | readonly [EngineClient | PromiseLike<EngineClient>],
+    settings: Partial<Settings> = {},
+  ) {
     super();
     const [first, ...others] = Array.isArray(client) ? client : [client];
     if (others.length > 0) {
@@ -61,7 +78,8 @@ export class Redlock extends EventEmitter {
       );
     }
     checkNew({ client: first, settings });
-    this.#client = first;
+    this.#client = "then" in first ? absentClient() : first;
+    if ("then" in first) this.#awaitClient(gateOf(first));
     this.settings = Object.freeze({ ...withSettings(SETTING_DEFAULTS, settings) });
     // As in redlock, an error event without a listener must not crash the process.
     this.on("error", () => undefined);
@@ -77,6 +95,10 @@ export class Redlock extends EventEmitter {
     settings: Partial<Settings> = {},
   ): Promise<Lock> {
     checkAcquire({ resources, settings });
+    if (this.#gate) {
+      const names = [...resources];
+      return await this.#gate.call(undefined, () => this.acquire(names, duration, settings));
+    }
     return await this.#acquire(resources, duration, withSettings(this.settings, settings));
   }
 
@@ -91,6 +113,8 @@ export class Redlock extends EventEmitter {
   ): Promise<Lock> {
     const { signal, ...overrides } = settings ?? {};
     checkExtend({ settings: overrides });
+    if (this.#gate)
+      return await this.#gate.call({ signal }, () => this.extend(existing, duration, settings));
     const given = withSettings(this.settings, overrides);
     if (existing.expiration === 0 || this.#nowMs() >= existing.untilMs) {
       throw new ExecutionError("cannot extend an expired lock", []);
@@ -111,6 +135,7 @@ export class Redlock extends EventEmitter {
    * @throws ExecutionError if the lock had already expired, so others may have held the resources
    */
   async release(lock: Lock, settings: Partial<Settings> = {}): Promise<ExecutionResult> {
+    if (this.#gate) return await this.#gate.call(undefined, () => this.release(lock, settings));
     const { resources, value } = lock;
     const isHeld = this.#nowMs() < lock.untilMs;
     lock.expiration = 0;
@@ -159,6 +184,12 @@ export class Redlock extends EventEmitter {
       const what = `duration (${duration} ms) must exceed automaticExtensionThreshold (${earlyMs} ms) by at least 100 ms`;
       throw new EngineError("INVALID_REQUEST", what);
     }
+    if (this.#gate) {
+      const names = [...resources];
+      return await this.#gate.call(undefined, () =>
+        this.using(names, duration, settings, routine as Routine<Result>),
+      );
+    }
     const clock = AbstractKvClient.clockOf(this.#client);
     const lock = await this.#acquire(resources, duration, given, validMsOf(duration, given));
     return await whileExtended({ clock, lock, duration, earlyMs }, routine as Routine<Result>);
@@ -167,6 +198,16 @@ export class Redlock extends EventEmitter {
   /** Does nothing. The caller remains responsible for closing the client. */
   quit(): Promise<void> {
     return Promise.resolve();
+  }
+
+  #awaitClient(gate: ClientGate): void {
+    this.#gate = gate;
+    const onOpen = (client: EngineClient): void => {
+      this.#client = client;
+      this.#gate = undefined;
+    };
+    // Each call rejects with the error of a failed start.
+    gate.enqueue(onOpen, () => undefined);
   }
 
   #nowMs(): number {

@@ -1,6 +1,6 @@
 import type { EngineClient, Watch } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
+import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { Entries } from "../entries.js";
 import { claimPrefix } from "../prefix-claims.js";
@@ -71,10 +71,28 @@ const checkUnstorageDriver = declareCall("unstorageDriver", {
  * await storage.watch((event, key) => console.log(event, key));
  */
 export function unstorageDriver(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   options: UnstorageDriverOptions = {},
 ): UnstorageDriver {
   checkUnstorageDriver({ client, options });
+  return withClient(client, (given) => newDriver(given, options), {
+    getInstance() {
+      const message =
+        "getInstance: the engine has not started; await the promise of the client first";
+      throw new EngineError("INVALID_REQUEST", message);
+    },
+    hasItem: waits(),
+    getItem: waits(),
+    setItem: waits(),
+    removeItem: waits(),
+    getKeys: waits(),
+    clear: waits(),
+    watch: waits(),
+    dispose: configures,
+  });
+}
+
+function newDriver(client: EngineClient, options: UnstorageDriverOptions): UnstorageDriver {
   const prefix = options?.prefix ?? "unstorage/";
   const entries = new Entries(client, claimPrefix(client, prefix, "unstorageDriver"));
   const watches = new Set<AbortController>();
@@ -99,13 +117,15 @@ export function unstorageDriver(
     clear: (base) => entries.clear(base),
     async watch(listener) {
       const stop = new AbortController();
-      await follow(
-        client.watch({ prefix }, { signal: stop.signal }),
-        entries,
-        listener,
-        stop.signal,
-      );
+      const { signal } = stop;
       watches.add(stop);
+      try {
+        await follow(client.watch({ prefix }, { signal }), entries, listener, signal);
+      } catch (error) {
+        watches.delete(stop);
+        // `dispose` may end a watch that is not ready yet.
+        if (!signal.aborted) throw error;
+      }
       return () => {
         watches.delete(stop);
         stop.abort();

@@ -14,7 +14,7 @@ import { below, unwrapRequest } from "./unwrap-request.js";
 
 export interface MountedConsoleOptions<Given> {
   /** Called for each request, so that a console that is not used touches nothing. */
-  readonly store: () => MountedStore;
+  readonly store: () => MountedStore | Promise<MountedStore>;
   /** Without a trailing slash. */
   readonly basePath: string | undefined;
   readonly readOnly: (request: Given) => unknown;
@@ -70,13 +70,20 @@ export class MountedConsole<Given extends object> {
     accept: (store: MountedStore) => Guard<ClientContext>,
   ): void {
     if (path === undefined) return passOn();
-    try {
-      const store = this.#options.store();
+    const serve = (store: MountedStore): void => {
       if (store.site.has(path)) store.site.answer(exchange, path, accept(store));
       else passOn();
-    } catch (error) {
+    };
+    const fail = (error: unknown): void => {
       this.#options.logger.error("the console cannot serve a request", { error });
       exchange.send(textReply(500, "the console failed; see the application's log"));
+    };
+    try {
+      const store = this.#options.store();
+      if (store instanceof Promise) store.then(serve).catch(fail);
+      else serve(store);
+    } catch (error) {
+      fail(error);
     }
   }
 

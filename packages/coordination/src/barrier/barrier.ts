@@ -13,7 +13,8 @@ import { retryBackoff } from "../internal/retry-backoff.js";
 import { WaitBounds } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
-import { recipeChecks } from "../recipe-checks.js";
+import { waits, withClient } from "../promised/with-client.js";
+import { constructorChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { scopeOf } from "../recipe-ports.js";
 import { followParties } from "./parties.js";
@@ -27,7 +28,7 @@ export interface BarrierWaitOptions extends CallOptions {
   readonly ttlMs?: number;
 }
 
-const checkBarrier = declareCall("barrier", recipeChecks);
+const checkBarrier = declareCall("barrier", constructorChecks);
 const checkWait = declareOptions<BarrierWaitOptions>("wait", { ...CALL_CHECKS, ttlMs: isNumber });
 
 /** Kept low because every party watches every other party. */
@@ -43,8 +44,15 @@ const partiesMax = 100;
  * await start.wait({ timeoutMs: 60_000 });
  * @throws EngineError `INVALID_REQUEST` if the name or the number of parties is invalid
  */
-export function barrier(client: CoordinationClient, name: string, parties: number): Barrier {
-  return new Barrier(client, name, parties);
+export function barrier(
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
+  name: string,
+  parties: number,
+): Barrier {
+  return withClient(client, (given) => new Barrier(given, name, parties), {
+    wait: waits({ bounds: 0 }),
+    reset: waits({ bounds: 0 }),
+  });
 }
 
 /** Makes processes wait for each other. */

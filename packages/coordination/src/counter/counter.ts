@@ -15,7 +15,8 @@ import {
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
-import { recipeChecks } from "../recipe-checks.js";
+import { closes, waits, withClient } from "../promised/with-client.js";
+import { constructorChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { internalsOf } from "../recipe-ports.js";
 import { addBySwap } from "./add-by-swap.js";
@@ -33,7 +34,7 @@ export interface CounterAddOptions {
   readonly expiresAt?: Date | number;
 }
 
-const checkCounter = declareCall("counter", recipeChecks);
+const checkCounter = declareCall("counter", constructorChecks);
 const checkGet = declareOptions<CallOptions>("get", CALL_CHECKS);
 const checkAdd = declareOptions<CounterAddOptions>("add", { ttlMs: isNumber, expiresAt: isTime });
 
@@ -51,8 +52,15 @@ const sessionTtlMs = 30_000;
  * const visitor = await visits.add(1);
  * @throws EngineError `INVALID_REQUEST` if the name is invalid
  */
-export function counter(client: CoordinationClient, name: string): Counter {
-  return new Counter(client, name);
+export function counter(
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
+  name: string,
+): Counter {
+  return withClient(client, (given) => new Counter(given, name), {
+    get: waits({ bounds: 0 }),
+    add: waits(),
+    close: closes,
+  });
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Bytes } from "@d-engine/client";
 import { declareCall, type FieldChecks, isBytes, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
+import { gateOf } from "../promised/start-gate.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { HeldLeadership, type Leadership } from "./leadership.js";
@@ -33,11 +34,13 @@ const checkElect = declareCall("elect", {
  * @throws EngineError `WAIT_TIMEOUT`, or the error with which the cluster rejects the request
  */
 export async function elect(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: ElectOptions = {},
 ): Promise<Leadership> {
   checkElect({ client, name, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => elect(given, name, left));
   return await campaign(client, name, options);
 }
 

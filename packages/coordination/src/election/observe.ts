@@ -1,5 +1,7 @@
 import { declareCall, isOptions, isSignal } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
+import { EarlyStream } from "../promised/early-stream.js";
+import { gateOf } from "../promised/start-gate.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { portsOf } from "../recipe-ports.js";
 import { electionKeys } from "./elect.js";
@@ -23,10 +25,12 @@ const checkObserve = declareCall("observe", {
  * @throws EngineError `INVALID_REQUEST` if the name is invalid
  */
 export function observe(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: ObserveOptions = {},
 ): AsyncIterableIterator<Leader | undefined, undefined> {
   checkObserve({ client, name, options });
-  return new LeaderObservation(portsOf(client), electionKeys(name).queue, options);
+  const { queue } = electionKeys(name);
+  const open = (given: CoordinationClient) => new LeaderObservation(portsOf(given), queue, options);
+  return "then" in client ? new EarlyStream(gateOf(client), options.signal, open) : open(client);
 }

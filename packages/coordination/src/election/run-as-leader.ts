@@ -11,6 +11,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { registerCopy } from "../internal/running-copies.js";
+import { gateOf } from "../promised/start-gate.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { runningOn, scopeOf } from "../recipe-ports.js";
 import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.js";
@@ -69,12 +70,16 @@ const checkRunAsLeader = declareCall("runAsLeader", {
  * @throws EngineError on errors that a retry cannot fix, such as missing permissions
  */
 export async function runAsLeader<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   work: (leadership: Leadership) => Promise<T> | T,
   options: RunAsLeaderOptions = {},
 ): Promise<T> {
   checkRunAsLeader({ client, name, work, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) =>
+      runAsLeader(given, name, work, left),
+    );
   const closing = scopeOf(client)?.stopReason;
   if (closing !== undefined) throw withCaller(closing);
   const { signal: given, replace = false, onLost, ...rest } = options;

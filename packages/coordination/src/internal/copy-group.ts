@@ -28,10 +28,25 @@ export class CopyGroup {
     try {
       await this.#context.run(true, start);
     } finally {
-      collecting().delete(this);
-      // A context slows down every promise of the process while it is enabled.
-      this.#context.disable();
+      this.#endCollecting();
     }
+  }
+
+  /** Runs a call that `start` has made, but that had to wait for its client. */
+  resume(call: () => void): void {
+    const wasCollecting = collecting().has(this);
+    collecting().add(this);
+    try {
+      this.#context.run(true, call);
+    } finally {
+      if (!wasCollecting) this.#endCollecting();
+    }
+  }
+
+  #endCollecting(): void {
+    collecting().delete(this);
+    // A context slows down every promise of the process while it is enabled.
+    this.#context.disable();
   }
 
   add(member: StopCopy): void {

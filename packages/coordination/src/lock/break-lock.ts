@@ -2,6 +2,7 @@ import { declareCall, isNumber, isOneOf, isOptions, isSignal } from "@d-engine/c
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { escapedPrefix } from "../listing-options.js";
+import { gateOf } from "../promised/start-gate.js";
 import { recipeChecks } from "../recipe-checks.js";
 import {
   LOCK_KINDS,
@@ -49,11 +50,13 @@ const checkBreakLock = declareCall("breakLock", {
  * @throws EngineError `INVALID_REQUEST` if several holders match, or there are over 10,000 waiters
  */
 export async function breakLock(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: BreakLockOptions = {},
 ): Promise<BrokenLock | undefined> {
   checkBreakLock({ client, name, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => breakLock(given, name, left));
   const found = await findHolder(client, name, options);
   if (found === undefined) return undefined;
   const { key, token } = found.holder;

@@ -4,6 +4,7 @@ import { keyString } from "../follow/prefix-follower.js";
 import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
 import { type ProcessInfo, processOf } from "../ownership/process-label.js";
 import { timeOfId } from "../ownership/shared-lease.js";
+import { gateOf } from "../promised/start-gate.js";
 import { readPlaceKey, sinceKeyOf } from "../queue/queue-keys.js";
 import { recipesRoot } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";
@@ -77,10 +78,12 @@ const check = checkListing("listLocks");
  *   every kind
  */
 export async function listLocks(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   options: ListingOptions = {},
 ): Promise<LockList> {
   check({ client, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => listLocks(given, left));
   const { prefix, signal } = options;
   const { locks, more } = await readLockQueues(client, LOCK_KINDS, escapedPrefix(prefix), signal);
   return { locks: await withLeases(client, locks, signal), more };

@@ -1,6 +1,7 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { heldByCaller } from "../internal/call-frames.js";
+import { gateOf } from "../promised/start-gate.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "./acquire.js";
@@ -38,12 +39,14 @@ const checkTryLock = declareCall("tryLock", { ...recipeChecks, options });
  *   `work` finished; or the error with which the engine rejects the request
  */
 export async function withLock<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   work: (lock: Lock) => Promise<T> | T,
   options: AcquireOptions = {},
 ): Promise<T> {
   checkWithLock({ client, name, work, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => withLock(given, name, work, left));
   const keys = new QueueKeys("lock", name, 1);
   return await whileHeld({ client, name, keys, value: "", mode: "wait", options }, work);
 }
@@ -59,11 +62,13 @@ export async function withLock<T>(
  * @throws EngineError `WAIT_TIMEOUT`, or the error with which the cluster rejects the request
  */
 export async function acquireLock(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: AcquireOptions = {},
 ): Promise<Lock> {
   checkAcquireLock({ client, name, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => acquireLock(given, name, left));
   const keys = new QueueKeys("lock", name, 1);
   return heldByCaller(await acquire({ client, name, keys, value: "", mode: "wait", options }));
 }
@@ -79,11 +84,13 @@ export async function acquireLock(
  *   which it rejects the request
  */
 export async function tryLock(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: AcquireOptions = {},
 ): Promise<Lock | undefined> {
   checkTryLock({ client, name, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => tryLock(given, name, left));
   const keys = new QueueKeys("lock", name, 1);
   return heldByCaller(await acquire({ client, name, keys, value: "", mode: "try", options }));
 }

@@ -1,9 +1,11 @@
 import type { CallOptions, KeyRecord } from "@d-engine/client";
-import { restacked, toBytes, toText } from "@d-engine/client/internal";
-import { abortable, EngineError, isEngineError } from "@d-engine/core";
+import { restacked, systemClock, toBytes, toText } from "@d-engine/client/internal";
+import { abortable, type Clock, EngineError, isEngineError } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
 import { WaitBounds } from "../internal/waiting.js";
-import type { RecipePorts } from "../recipe-ports.js";
+import { type ClientGate, gateOf } from "../promised/start-gate.js";
+import { portsOf, type RecipePorts } from "../recipe-ports.js";
 import { checkIn } from "../validate/validator.js";
 import { type Check, type Codec, checked, jsonCodec } from "./codec.js";
 import { type Held, type MapChanges, MapChangesReader } from "./map-changes.js";
@@ -57,13 +59,15 @@ interface Wait {
  */
 export class LiveMap<T> implements AsyncDisposable {
   readonly prefix: string;
-  readonly #ports: RecipePorts;
+  readonly #gate: ClientGate | undefined;
+  /** The ports, the follower and the writer are set once the client exists. */
+  #ports: RecipePorts | undefined;
   readonly #options: MapOptions<T>;
   readonly #codec: Codec;
   readonly #check: Check<T> | undefined;
   readonly #prefixBytes: number;
-  readonly #follower: PrefixFollower;
-  readonly #writer: MapWriter;
+  #follower: PrefixFollower | undefined;
+  #writer: MapWriter | undefined;
   readonly #shown = new Map<string, Shown<T>>();
   readonly #invalid = new Map<string, InvalidEntry>();
   readonly #waits = new Set<Wait>();
@@ -74,14 +78,17 @@ export class LiveMap<T> implements AsyncDisposable {
   #sorted: readonly string[] | undefined;
 
   /** Use `map` instead of calling the constructor. */
-  constructor(ports: RecipePorts, prefix: string, options: MapOptions<T> = {}) {
+  constructor(
+    source: RecipePorts | PromiseLike<CoordinationClient>,
+    prefix: string,
+    options: MapOptions<T> = {},
+  ) {
     const bytes = toBytes(prefix, "prefix");
     if (typeof prefix !== "string" || bytes.length === 0) {
       throw new EngineError("INVALID_REQUEST", "the prefix of a map must be a non-empty string");
     }
     options.signal?.throwIfAborted();
     this.prefix = prefix;
-    this.#ports = ports;
     this.#options = options;
     this.#codec = options.codec ?? jsonCodec;
     this.#check = checkIn(`the map of ${prefix}`, options);
@@ -90,7 +97,20 @@ export class LiveMap<T> implements AsyncDisposable {
       entriesMax: positive("entriesMax", options.entriesMax, MAP_DEFAULTS.entriesMax),
       bytesMax: positive("bytesMax", options.bytesMax, MAP_DEFAULTS.bytesMax),
     };
-    this.#follower = new PrefixFollower({
+    options.signal?.addEventListener("abort", this.#onAbort, { once: true });
+    if ("then" in source) {
+      this.#gate = gateOf(source);
+      this.#gate.enqueue(
+        (client) => this.#follow(portsOf(client), limits),
+        (error) => this.#finish("failed", error),
+      );
+    } else this.#follow(source, limits);
+  }
+
+  #follow(ports: RecipePorts, limits: { entriesMax: number; bytesMax: number }): void {
+    const { prefix } = this;
+    this.#ports = ports;
+    const follower = new PrefixFollower({
       ports,
       prefix,
       ...limits,
@@ -101,8 +121,10 @@ export class LiveMap<T> implements AsyncDisposable {
     });
     const isLive = (): boolean => this.#state === "live";
     const { client } = ports;
-    this.#writer = new MapWriter({ client, prefix, follower: this.#follower, isLive, ...limits });
-    options.signal?.addEventListener("abort", this.#onAbort, { once: true });
+    this.#writer = new MapWriter({ client, prefix, follower, isLive, ...limits });
+    this.#follower = follower;
+    // The writes that were called before a close still need the writer.
+    if (this.#end !== undefined) follower.close();
   }
 
   /** Whether the map is loading, live, stale, closed or failed. */
@@ -187,9 +209,11 @@ export class LiveMap<T> implements AsyncDisposable {
     MAP_CALLS.set(options);
     this.#assertOpen();
     const { visible = true, ...rest } = options;
-    const startMs = this.#ports.clock.nowMs();
-    const revision = await this.#writer.put(this.#full(key), this.#encode(value), rest);
-    if (visible) await this.#awaitVisible(() => this.#revision >= revision, options, startMs);
+    const leftMs = countdown(this.#clock, options.timeoutMs);
+    const [full, bytes] = [this.#full(key), this.#encode(value)];
+    const revision = await this.#write(rest, (left) => this.#writer!.put(full, bytes, left));
+    if (visible)
+      await this.#awaitVisible(() => this.#revision >= revision, options.signal, leftMs());
     return revision;
   }
 
@@ -202,13 +226,15 @@ export class LiveMap<T> implements AsyncDisposable {
     const hasFailed = this.#state === "failed";
     if (!hasFailed) this.#assertOpen();
     const { visible = true, ...rest } = options;
-    const startMs = this.#ports.clock.nowMs();
+    const leftMs = countdown(this.#clock, options.timeoutMs);
     const step = { kind: "delete", keys: this.#full(key) } as const;
-    const { revision, results } = await this.#ports.client.txn().then(step).commit(rest);
+    const { revision, results } = await this.#write(rest, (left) =>
+      this.#ports!.client.txn().then(step).commit(left),
+    );
     if (visible && !hasFailed) {
       // If another client already deleted the key, no event arrives for this revision.
       const isShown = () => this.#revision >= revision || !this.#shown.has(key);
-      await this.#awaitVisible(isShown, options, startMs);
+      await this.#awaitVisible(isShown, options.signal, leftMs());
     }
     return results[0]?.kind === "delete" && results[0].deleted > 0;
   }
@@ -250,6 +276,17 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   readonly #onAbort = (): void => this.#finish("closed", this.#options.signal?.reason);
+
+  get #clock(): Clock {
+    return this.#ports?.clock ?? systemClock;
+  }
+
+  #write<Options extends CallOptions, Result>(
+    options: Options,
+    write: (options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#gate?.call(options, (_, left) => write(left)) ?? write(options);
+  }
 
   #applyChanges(changes: readonly RecordChange[], revision: number): void {
     for (const { before, after } of changes) this.#apply(before, after);
@@ -317,7 +354,7 @@ export class LiveMap<T> implements AsyncDisposable {
     if (this.#end !== undefined) return;
     this.#end = { error };
     this.#state = state;
-    this.#follower.close();
+    this.#follower?.close();
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
     this.#wakeAll();
   }
@@ -335,7 +372,7 @@ export class LiveMap<T> implements AsyncDisposable {
     if (isOver()) return;
     this.#assertCapacity(this.#waits);
     const what = `the map of ${this.prefix} did not reach the expected state`;
-    const bounds = new WaitBounds(this.#ports.clock, options, what);
+    const bounds = new WaitBounds(this.#clock, options, what);
     let release: (() => void) | undefined;
     const shown = new Promise<void>((resolve, reject) => {
       const wait = { isOver, resolve, reject };
@@ -355,15 +392,12 @@ export class LiveMap<T> implements AsyncDisposable {
   /** Waits until a completed write is visible in the map, or the caller's timeout expires. */
   async #awaitVisible(
     isShown: () => boolean,
-    options: CallOptions,
-    startMs: number,
+    signal: AbortSignal | undefined,
+    timeoutMs: number | undefined,
   ): Promise<void> {
-    const { signal, timeoutMs } = options;
     const bounds: { signal?: AbortSignal; timeoutMs?: number } = {};
     if (signal !== undefined) bounds.signal = signal;
-    if (timeoutMs !== undefined) {
-      bounds.timeoutMs = Math.max(1, startMs + timeoutMs - this.#ports.clock.nowMs());
-    }
+    if (timeoutMs !== undefined) bounds.timeoutMs = timeoutMs;
     try {
       await this.#wait(isShown, bounds);
     } catch (cause) {
@@ -427,4 +461,11 @@ export class LiveMap<T> implements AsyncDisposable {
     const what = `the map of ${this.prefix} already has ${listenersMax} listeners; cancel some of them`;
     throw new EngineError("RATE_LIMITED", what);
   }
+}
+
+/** Returns a function that gives the time that is left of `timeoutMs`, at least 1 ms. */
+function countdown(clock: Clock, timeoutMs: number | undefined): () => number | undefined {
+  const startMs = clock.nowMs();
+  return () =>
+    timeoutMs === undefined ? undefined : Math.max(1, startMs + timeoutMs - clock.nowMs());
 }

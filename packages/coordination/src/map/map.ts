@@ -18,10 +18,10 @@ const checkMap = declareCall("map", { client: isClient, prefix: isText, options:
  * for await (const { changes } of flags.changes()) console.log(changes);
  */
 export function map<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   prefix: string,
   options?: MapOptions<T>,
 ): LiveMap<T> {
   checkMap({ client, prefix, options });
-  return new LiveMap(portsOf(client), prefix, options);
+  return new LiveMap("then" in client ? client : portsOf(client), prefix, options);
 }

@@ -8,6 +8,7 @@ import { retryBackoff } from "../internal/retry-backoff.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";
 import { type Check, type Codec, checked, jsonCodec } from "../map/codec.js";
+import { gateOf } from "../promised/start-gate.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { isCheck, isCodec, recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
@@ -57,12 +58,14 @@ const checkOnce = declareCall("once", {
  *   request. Also rethrows errors from `work`.
  */
 export async function once<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   work: (lock: Lock) => Promise<T> | T,
   options: OnceOptions<T> = {},
 ): Promise<T> {
   checkOnce({ client, name, work, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => once(given, name, work, left));
   return await runningOn(client, () => runOnce(client, name, work, options));
 }
 

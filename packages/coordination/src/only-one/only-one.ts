@@ -3,6 +3,8 @@ import { claim } from "../claim/claim.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isSkippedByBuild } from "../internal/framework-build.js";
 import { positive } from "../map/map-options.js";
+import { gateOf } from "../promised/start-gate.js";
+import { absentClient } from "../promised/with-client.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { loggerOf, portsOf, runningOn, scopeOf } from "../recipe-ports.js";
@@ -60,24 +62,55 @@ const checkOnlyOne = declareCall("onlyOne", {
  * setInterval(onlyOne(client, "report", () => sendReport()), 60_000);
  */
 export function onlyOne<Given extends readonly unknown[], Result>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   work: (...given: Given) => Promise<Result> | Result,
   options: OnlyOneOptions = {},
 ): (...given: Given) => Promise<Result | undefined> {
   checkOnlyOne({ client, name, work, options });
+  if (!("then" in client)) return guarded(client, name, work, options);
+  // Refuses invalid options at once.
+  guarded(absentClient(), name, work, options);
+  const reports = reportsOf(absentClient(), name, options);
+  const gate = gateOf(client);
+  let real: ((...given: Given) => Promise<Result | undefined>) | undefined;
+  return async function (this: unknown, ...given) {
+    let hasStarted = false;
+    try {
+      return await gate.call(undefined, (started) => {
+        hasStarted = true;
+        real ??= guarded(started, name, work, options);
+        return real.call(this, ...given);
+      });
+    } catch (error) {
+      if (hasStarted) throw error;
+      reports.failed("claiming the run", error);
+      return undefined;
+    }
+  };
+}
+
+function reportsOf(
+  client: CoordinationClient,
+  name: string,
+  { onError }: OnlyOneOptions,
+): RunReports {
+  const [{ clock }, logger] = [portsOf(client), loggerOf(client)];
+  const what = `onlyOne "${name}"`;
+  return new RunReports({ clock, logger, name, what, onError, onMissed: undefined });
+}
+
+function guarded<Given extends readonly unknown[], Result>(
+  client: CoordinationClient,
+  name: string,
+  work: (...given: Given) => Promise<Result> | Result,
+  options: OnlyOneOptions,
+): (...given: Given) => Promise<Result | undefined> {
   const withinMs = positive("withinMs", options.withinMs, withinMsDefault);
   const key = `${recipePrefix("only-one", name)}claim`;
   const { clock } = portsOf(client);
   const what = `onlyOne "${name}"`;
-  const reports = new RunReports({
-    clock,
-    logger: loggerOf(client),
-    name,
-    what,
-    onError: options.onError,
-    onMissed: undefined,
-  });
+  const reports = reportsOf(client, name, options);
   const warnIfTooFrequent =
     options.withinMs === undefined ? frequentCallWarning(what) : () => undefined;
   const everyMs =

@@ -25,6 +25,7 @@ import {
 import { checkTimeout, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { InvalidEntry } from "../map/map-options.js";
+import { local, type Routes, streams, waits, withClient } from "../promised/with-client.js";
 import { isCheck, isClient } from "../recipe-checks.js";
 import { portsOf, runningOn } from "../recipe-ports.js";
 import { type Attempt, isLimit, isOrder, LIFETIME_CHECKS } from "../transact/attempt.js";
@@ -122,13 +123,29 @@ const check = {
  * @throws EngineError `INVALID_REQUEST` if the prefix or an option is invalid
  */
 export function records<Output = ReturnType<typeof JSON.parse>, Input = Output>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   prefix: string,
   options: RecordsOptions<Output, Input> = {},
 ): Records<Output, Input> {
   check.records({ client, prefix, options });
-  return new JsonRecords(client, prefix, options ?? {});
+  return withClient<Records<Output, Input>>(
+    client,
+    (given) => new JsonRecords(given, prefix, options ?? {}),
+    routes,
+  );
 }
+
+const routes: Routes<Records<unknown, unknown>> = {
+  get: waits({ bounds: 1 }),
+  getMany: waits({ bounds: 1 }),
+  put: waits({ data: 1, bounds: 2 }),
+  delete: waits({ bounds: 1 }),
+  list: waits({ bounds: 0 }),
+  follow: streams({ bounds: 1 }),
+  watch: streams({ bounds: 0 }),
+  update: waits({ bounds: 2 }),
+  in: local,
+};
 
 class JsonRecords<Output, Input> implements Records<Output, Input> {
   readonly prefix: string;

@@ -6,6 +6,7 @@ import { type Codec, jsonCodec } from "../map/codec.js";
 import { LiveMap } from "../map/live-map.js";
 import { isMapOptions, type MapOptions } from "../map/map-options.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
+import { gateOf } from "../promised/start-gate.js";
 import { isClient, isCodec } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";
@@ -67,7 +68,7 @@ const idCharsMax = 200;
  *   if `timeoutMs` elapses
  */
 export async function register<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   service: string,
   id: string,
   value: T,
@@ -79,14 +80,26 @@ export async function register<T>(
     const message = `the id of an instance must be a string of 1 to ${idCharsMax} characters`;
     throw new EngineError("INVALID_REQUEST", message);
   }
-  const registration = new Registration<T>({
-    ports: portsOf(client),
-    ownerships: leasePoolOf(client, ttlMs),
-    what: `instance ${JSON.stringify(id)} of ${JSON.stringify(service)}`,
-    key: `${instancesOf(service)}${id}`,
-    value: codec.encode(value),
-    encode: (next) => codec.encode(next),
-  });
+  const encoded = codec.encode(value);
+  const start = (given: CoordinationClient, left: CallOptions) =>
+    whenReady(
+      new Registration<T>({
+        ports: portsOf(given),
+        ownerships: leasePoolOf(given, ttlMs),
+        what: `instance ${JSON.stringify(id)} of ${JSON.stringify(service)}`,
+        key: `${instancesOf(service)}${id}`,
+        value: encoded,
+        encode: (next) => codec.encode(next),
+      }),
+      left,
+    );
+  return await ("then" in client ? gateOf(client).call(bounds, start) : start(client, bounds));
+}
+
+async function whenReady<T>(
+  registration: Registration<T>,
+  bounds: CallOptions,
+): Promise<Registration<T>> {
   try {
     await registration.ready(bounds);
     return registration;
@@ -107,12 +120,12 @@ export async function register<T>(
  * for await (const { changes } of services.changes()) console.log(changes);
  */
 export function discover<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   service: string,
   options?: MapOptions<T>,
 ): Services<T> {
   checkDiscover({ client, service, options });
-  return new LiveMap<T>(portsOf(client), instancesOf(service), options);
+  return new LiveMap<T>("then" in client ? client : portsOf(client), instancesOf(service), options);
 }
 
 function instancesOf(service: string): string {

@@ -2,6 +2,7 @@ import type { RangeOptions } from "@d-engine/client";
 import type { CoordinationClient } from "../coordination-client.js";
 import { keyString } from "../follow/prefix-follower.js";
 import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
+import { gateOf } from "../promised/start-gate.js";
 import { dateMsOf, portsOf } from "../recipe-ports.js";
 import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.js";
 
@@ -27,10 +28,12 @@ const check = checkListing("listSchedules");
  * @throws EngineError `PERMISSION_DENIED` unless the user may read `_coordination/schedule/PREFIX`
  */
 export async function listSchedules(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   options: ListingOptions = {},
 ): Promise<ScheduleList> {
   check({ client, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => listSchedules(given, left));
   const { prefix, signal } = options;
   const bounds = { limit: keysMax, ...(signal && { signal }) };
   const { pairs, more } = await readScheduleKeys(

@@ -3,6 +3,7 @@ import { declareCall, isNumber, isOptions, isSignal } from "@d-engine/client/int
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { type ProcessInfo, processOf } from "../ownership/process-label.js";
+import { gateOf } from "../promised/start-gate.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { dateMsOf, portsOf, type RecipePorts } from "../recipe-ports.js";
@@ -63,7 +64,7 @@ const pollMsMax = 200;
  *   `outcome` is `unknown`, the run may have started, or may start up to 30 s after `timeoutMs`.
  */
 export async function runScheduleNow(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   options: RunNowOptions = {},
 ): Promise<RunNowResult> {
@@ -75,6 +76,8 @@ export async function runScheduleNow(
     throw new EngineError("INVALID_REQUEST", message);
   }
   signal?.throwIfAborted();
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => runScheduleNow(given, name, left));
   return await new Requester(portsOf(client), name, timeoutMs).run(signal);
 }
 

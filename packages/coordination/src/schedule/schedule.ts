@@ -12,11 +12,14 @@ import { checkTimeout } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { PartHealth } from "../internal/part-health.js";
 import { positive } from "../map/map-options.js";
-import { leasePoolOf } from "../ownership/shared-lease-pool.js";
+import { checkLeaseTtl, leasePoolOf } from "../ownership/shared-lease-pool.js";
+import { gateOf } from "../promised/start-gate.js";
+import { absentClient } from "../promised/with-client.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { loggerOf, portsOf } from "../recipe-ports.js";
 import { cronTimes } from "./cron-times.js";
+import { EarlySchedule } from "./early-schedule.js";
 import { RunReports } from "./run-reports.js";
 import type { ScheduledRun } from "./scheduled-run.js";
 import { type Schedule, Scheduler } from "./scheduler.js";
@@ -123,7 +126,7 @@ const checkSchedule = declareCall("schedule", {
  *   invalid
  */
 export function schedule(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   cron: string,
   work: (run: ScheduledRun) => Promise<unknown> | unknown,
@@ -132,11 +135,9 @@ export function schedule(
   checkSchedule({ client, name, cron, work, options });
   const { missed = "skip", ttlMs, onError, onMissed, signal } = options;
   const timezone = options.timezone ?? "UTC";
-  const ports = portsOf(client);
   const what = `schedule ${JSON.stringify(name)}`;
-  return new Scheduler({
-    ports,
-    ownerships: leasePoolOf(client, ttlMs),
+  checkLeaseTtl(ttlMs);
+  const setup = {
     prefix: recipePrefix("schedule", name),
     what,
     times: cronTimes(cron, timezone, (why) => {
@@ -147,18 +148,23 @@ export function schedule(
     graceMs: positive("graceMs", options.graceMs, graceMsDefault),
     timeoutMs: checkTimeout(options.timeoutMs ?? timeoutMsDefault),
     work,
-    reports: new RunReports({
-      clock: ports.clock,
-      logger: loggerOf(client),
-      name,
-      what,
-      onError,
-      onMissed,
-    }),
-    health: new PartHealth(client, "schedule", name),
     signal,
     replace: options.replace ?? false,
-  });
+  };
+  const reportsOf = (given: CoordinationClient): RunReports => {
+    const { clock } = portsOf(given);
+    return new RunReports({ clock, logger: loggerOf(given), name, what, onError, onMissed });
+  };
+  const start = (given: CoordinationClient): Schedule =>
+    new Scheduler({
+      ...setup,
+      ports: portsOf(given),
+      ownerships: leasePoolOf(given, ttlMs),
+      reports: reportsOf(given),
+      health: new PartHealth(given, "schedule", name),
+    });
+  if (!("then" in client)) return start(client);
+  return new EarlySchedule(gateOf(client), { ...setup, reports: reportsOf(absentClient()) }, start);
 }
 
 const graceMsDefault = 60_000;

@@ -3,6 +3,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { heldByCaller } from "../internal/call-frames.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";
+import { waits, withClient } from "../promised/with-client.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";
 
@@ -38,8 +39,19 @@ export interface Semaphore {
  * await imports.withPermit(async ({ signal }) => importNext({ signal }));
  * @throws EngineError `INVALID_REQUEST` if the name or limit is invalid
  */
-export function semaphore(client: CoordinationClient, name: string, limit: number): Semaphore {
+export function semaphore(
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
+  name: string,
+  limit: number,
+): Semaphore {
   checkSemaphore({ client, name });
+  return withClient(client, (given) => newSemaphore(given, name, limit), {
+    withPermit: waits({ bounds: 1 }),
+    tryAcquire: waits({ bounds: 0 }),
+  });
+}
+
+function newSemaphore(client: CoordinationClient, name: string, limit: number): Semaphore {
   const keys = new QueueKeys("semaphore", name, limit);
   return {
     name,

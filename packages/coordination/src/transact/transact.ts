@@ -11,6 +11,7 @@ import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { underTransaction } from "../internal/call-frames.js";
 import { spread } from "../internal/retry-backoff.js";
+import { gateOf } from "../promised/start-gate.js";
 import { isClient } from "../recipe-checks.js";
 import { pausedMsOf, runningOn } from "../recipe-ports.js";
 import { Attempt } from "./attempt.js";
@@ -66,11 +67,13 @@ const ceilingMs = { first: 2, max: 500 };
  *   `OUTCOME_UNKNOWN` if the commit got no response; or any error of a read or of `work`
  */
 export async function transact<T>(
-  client: CoordinationClient,
+  client: CoordinationClient | PromiseLike<CoordinationClient>,
   work: (tx: Transaction) => Promise<T> | T,
   options: TransactOptions = {},
 ): Promise<T> {
   checkTransact({ client, work, options });
+  if ("then" in client)
+    return await gateOf(client).call(options, (given, left) => transact(given, work, left));
   const { signal, timeoutMs: given } = options ?? {};
   const timeoutMs = checkTimeout(given ?? TRANSACT_TIMEOUT_MS);
   const clock = AbstractKvClient.clockOf(client);

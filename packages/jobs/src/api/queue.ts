@@ -1,7 +1,7 @@
 import type { CallOptions, EngineClient } from "@d-engine/client";
 import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
-import { checkIn, inTurn, runningOn } from "@d-engine/coordination/internal";
+import { checkIn, inTurn, runningOn, withClient } from "@d-engine/coordination/internal";
 import { readHistory } from "../history/read-history.js";
 import { inspectJob, listPage, readStatus, searchPage } from "../inspect/inspect-queue.js";
 import { retryAll, runAllNow } from "../inspect/restart-jobs.js";
@@ -92,6 +92,7 @@ import type {
   RetryOptions,
 } from "./job-types.js";
 import type { OutputEvent, OutputOptions } from "./output-types.js";
+import { queueRoutes } from "./queue-routes.js";
 import type { SearchOptions, SearchPage } from "./search-types.js";
 import { checkFailures, checkListFilter, checkSearch, selectionOf } from "./selection-checks.js";
 import { isTracing, traceSend } from "./trace-spans.js";
@@ -111,12 +112,15 @@ import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
  * @throws EngineError `INVALID_REQUEST` if the name is empty or too long, or an option is invalid
  */
 export function queue<Data = unknown, Result = unknown>(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   name: string,
   options?: QueueOptions<Data>,
 ): Queue<Data, Result> {
   checkQueue({ client, name, options });
-  return new Queue(client, name, checkIn("queue", options ?? {}), options?.defaults ?? undefined);
+  const check = checkIn("queue", options ?? {});
+  const create = (given: EngineClient) =>
+    new Queue<Data, Result>(given, name, check, options?.defaults ?? undefined);
+  return "then" in client ? withClient(client, create, queueRoutes(name)) : create(client);
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOneOf } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
+import { isClient, waits, withClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import {
   checkFailures,
@@ -49,8 +49,31 @@ const checkList = declareCall("list", { state: isState, options: isListOptions }
  * await mails.retryAll();
  * @throws EngineError `INVALID_REQUEST` if the name is empty or too long
  */
-export function inspectQueue(client: EngineClient, name: string): Required<QueueInspector> {
+export function inspectQueue(
+  client: EngineClient | PromiseLike<EngineClient>,
+  name: string,
+): Required<QueueInspector> {
   checkQueue({ client, name });
+  return withClient(client, (given) => newInspector(given, name), {
+    status: waits(),
+    list: waits({ bounds: 1 }),
+    inspect: waits(),
+    failures: waits({ bounds: 0 }),
+    search: waits({ bounds: 1 }),
+    history: waits(),
+    retry: waits(),
+    runNow: waits(),
+    cancel: waits(),
+    remove: waits(),
+    retryAll: waits(),
+    runAllNow: waits(),
+    removeAll: waits(),
+    pause: waits(),
+    resume: waits(),
+  });
+}
+
+function newInspector(client: EngineClient, name: string): Required<QueueInspector> {
   const queue = new QueueKeys(name.includes(":") ? name : `${DEFAULT_PREFIX}:${name}`);
   const listed = listedName(queue.qualifiedName);
   const reader = new QueueReader(client, queue);

@@ -1,6 +1,13 @@
 import type { EngineClient } from "@d-engine/client";
 import { AbstractKvClient, isFull, systemClock } from "@d-engine/client/internal";
-import { internalsOf, isPassing, runningOn, spread, Turn } from "@d-engine/coordination/internal";
+import {
+  gateOf,
+  internalsOf,
+  isPassing,
+  runningOn,
+  spread,
+  Turn,
+} from "@d-engine/coordination/internal";
 import { type Clock, EngineError, invariant, isEngineError, sleep } from "@d-engine/core";
 import { usingReserve } from "@d-engine/jobs/internal";
 import type { QueueKeys } from "../queue-keys.js";
@@ -51,13 +58,14 @@ export class Batcher {
   #isRunning = false;
   #round = 0;
 
-  constructor(client: EngineClient | Promise<EngineClient>) {
+  constructor(client: EngineClient | PromiseLike<EngineClient>) {
     const connect = (given: EngineClient): void => {
       this.#client = given;
       this.clock = AbstractKvClient.clockOf(given);
       this.ready = undefined;
+      if (!batchers.has(given)) batchers.set(given, this);
     };
-    if (client instanceof Promise) this.ready = client.then(connect);
+    if ("then" in client) this.ready = gateOf(client).call(undefined, connect);
     else connect(client);
     // Every call reports the failure.
     this.ready?.catch(() => undefined);
@@ -270,9 +278,11 @@ function tooManyConflicts(attempts: number): EngineError {
   return new EngineError("WAIT_TIMEOUT", `${what} within ${retryForMs} ms; nothing was written`);
 }
 
-const batchers = new WeakMap<EngineClient, Batcher>();
+const batchers = new WeakMap<object, Batcher>();
 
-export function batcherOf(client: EngineClient): Batcher {
+/** A promise and its client share a batcher, unless the client had one before the promise resolved. */
+export function batcherOf(given: EngineClient | PromiseLike<EngineClient>): Batcher {
+  const client = "then" in given ? (gateOf(given).value ?? given) : given;
   const batcher = batchers.get(client) ?? new Batcher(client);
   batchers.set(client, batcher);
   return batcher;

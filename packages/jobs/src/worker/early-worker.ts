@@ -1,0 +1,49 @@
+import type { EngineClient } from "@d-engine/client";
+import type { ClientGate } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import { checkClose } from "../api/argument-checks.js";
+import type { Worker, WorkerStats } from "../api/worker-types.js";
+
+/** A worker that was created before its client exists. It starts the real one in its turn. */
+export class EarlyWorker implements Worker {
+  readonly closed: Promise<unknown>;
+  readonly #leave: () => void;
+  #onClosed!: (error: unknown) => void;
+  #real: Worker | undefined;
+
+  constructor(
+    gate: ClientGate,
+    start: (client: EngineClient) => Worker,
+    report: (error: unknown) => void,
+  ) {
+    this.closed = new Promise((resolve) => {
+      this.#onClosed = resolve;
+    });
+    this.#leave = gate.enqueue(
+      (client) => {
+        this.#real = start(client);
+        this.#onClosed(this.#real.closed);
+      },
+      (error) => {
+        // The program has closed the engine as soon as it had started.
+        if (!isEngineError(error, "CLOSED")) report(error);
+        this.#onClosed(error);
+      },
+    );
+  }
+
+  get stats(): WorkerStats {
+    return this.#real?.stats ?? { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
+  }
+
+  async close(options?: { readonly timeoutMs?: number }): Promise<void> {
+    if (this.#real !== undefined) return await this.#real.close(options);
+    checkClose(options);
+    this.#leave();
+    this.#onClosed(undefined);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
