@@ -1,6 +1,6 @@
 /**
  * Locks, elections and other coordination recipes for any client. Start with {@link withLock} or
- * {@link runAsLeader}.
+ * {@link runAsLeader}. Each also accepts a promise of a client, for which its calls then wait.
  * @module @d-engine/coordination
  */
 

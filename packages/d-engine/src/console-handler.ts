@@ -60,6 +60,8 @@ export interface ConsoleHandlerOptions<Request = ConsoleRequest> {
  * It refuses calls from other sites, whatever CORS headers your application sends. It needs no
  * closing: open pages are disconnected when the server, the engine or the client closes.
  *
+ * `source` may be a promise. A request waits up to 30 seconds for it, and otherwise gets status 500.
+ *
  * @example
  * app.use("/admin/jobs", requireLogin, consoleHandler(engine)); // Express
  * fastify.all("/admin/jobs*", { onRequest: requireLogin }, consoleHandler(engine));
