@@ -290,7 +290,8 @@ describe("calls before the start", () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
     const put = users.put("a", 1);
     open();
-    await Promise.all([watch.ready(), put]);
+    const [revision] = await Promise.all([watch.ready(), put]);
+    expect(revision).toBeTypeOf("number");
     expect(await first(watch)).toMatchObject({ kind: "put", key: "a" });
   });
 

@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { ClientGate } from "./start-gate.js";
 
-type Stream<Item> = AsyncIterableIterator<Item, undefined> & { ready?(): Promise<void> };
+type Stream<Item> = AsyncIterableIterator<Item, undefined> & { ready?(): Promise<unknown> };
 
 const done = { done: true, value: undefined } as const;
 
@@ -36,10 +36,10 @@ export class EarlyStream<Item> implements AsyncIterableIterator<Item, undefined>
     return this;
   }
 
-  async ready(): Promise<void> {
+  async ready(): Promise<unknown> {
     await this.#opening;
     if (this.#stream === undefined) throw this.#error;
-    await this.#stream.ready?.();
+    return await this.#stream.ready?.();
   }
 
   async next(): Promise<IteratorResult<Item, undefined>> {
