@@ -15,7 +15,7 @@ export { type Outage, outagesOf, PartHealth } from "./internal/part-health.js";
 export { isAccessError, isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";
 export { retryBackoff, spread } from "./internal/retry-backoff.js";
-export { registerCopy } from "./internal/running-copies.js";
+export { registerCopy, stopAllCopies } from "./internal/running-copies.js";
 export { programDateMsOf, TestDate } from "./internal/test-date.js";
 export { settlesWithin, WaitBounds } from "./internal/waiting.js";
 export { describeHolder } from "./lock/break-lock.js";

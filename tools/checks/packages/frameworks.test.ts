@@ -10,22 +10,44 @@ import { ExampleApp, type ExampleServer } from "./example-app.js";
 /** Notes its events in a file, because frameworks hide the output of their workers. */
 const shop = `import { once } from "node:events";
   import { appendFileSync } from "node:fs";
+  import { setTimeout as sleep } from "node:timers/promises";
   import { runInBackground, startEngine } from "d-engine/framework";
   import { queue } from "d-engine/jobs";
   const note = (event) => appendFileSync(process.env.EVENTS, event + " " + process.pid + "\\n");
-  const client = (await startEngine(process.env.DATA_DIR)).client();
+  const engine = await startEngine(process.env.DATA_DIR);
+  const client = engine.client();
+  void engine.closed.then(() => note("closed"));
+  // Next.js has a listener of the same name.
+  export async function cleanup() {
+    note("cleaning");
+    await sleep(500);
+    await client.put("cleaned", "yes");
+    note("cleaned");
+  }
   await runInBackground("shop", async (signal) => {
     note("working");
+    if (process.env.CLEANUP_EVENT) process.on(process.env.CLEANUP_EVENT, cleanup);
     queue(client, "orders").work(async () => {
       note("began");
       await once(signal, "abort");
+      note("stopping");
+      await sleep(300);
       await client.put("shipped", "yes");
       note("ended");
     });
     await queue(client, "orders").add(null, { id: "a" });
   });
   note("loaded");
-  export const page = "open";`;
+  let requests = 0;
+  /** The second request of a server that is going to be stopped outlasts the signal. */
+  export async function page() {
+    if (process.env.CLEANUP_EVENT === undefined || ++requests < 2) return "open";
+    note("asked");
+    await new Promise((resolve) => process.prependOnceListener("SIGTERM", resolve));
+    await sleep(300);
+    note("served");
+    return "open";
+  }`;
 
 const next = (version: string) => ({
   packages: [`next@${version}`, "react@~19.3.1", "react-dom@~19.3.1"],
@@ -35,7 +57,7 @@ const next = (version: string) => ({
       if (process.env.NEXT_RUNTIME === "nodejs") await import("./shop");
     }`,
     "app/[[...path]]/route.js": `import { page } from "../../shop";
-      export const GET = () => new Response(page);`,
+      export const GET = async () => new Response(await page());`,
   },
   build: "next build",
   start: "node node_modules/next/dist/bin/next start --hostname 127.0.0.1",
@@ -43,7 +65,9 @@ const next = (version: string) => ({
 });
 const topLevelAwait = 'esbuild: { options: { target: "es2022" } }';
 const prerender = 'prerender: { routes: ["/about"] }';
-const nitroRoute = (path: string) => `import { page } from "${path}"; export default () => page;`;
+const nitroRoute = (path: string) => `import { page } from "${path}"; export default () => page();`;
+const nitroPlugin = (path: string) => `import { cleanup } from "${path}";
+  export default (nitro) => void nitro.hooks.hook("close", cleanup);`;
 
 interface Framework {
   readonly packages: string[];
@@ -51,6 +75,8 @@ interface Framework {
   readonly files: Record<string, string>;
   readonly build: string;
   readonly start?: string;
+  /** The event of `process` that starts the cleanup, if not SIGTERM. Empty if one of `files` does. */
+  readonly cleanupEvent?: string;
   /** Set if the development server loads routes in a helper process. */
   readonly develop?: string;
 }
@@ -59,16 +85,26 @@ const frameworks: Record<string, Framework> = {
   "Next.js 15": next("~15.5.31"),
   "Next.js 16": next("~16.5.3"),
   SvelteKit: {
-    packages: ["@sveltejs/kit@~3.7.0", "@sveltejs/vite-plugin-svelte@~7.4.0", "svelte", "vite"],
+    packages: [
+      "@sveltejs/adapter-node@~6.0.6",
+      "@sveltejs/kit@~3.7.0",
+      "@sveltejs/vite-plugin-svelte@~7.4.0",
+      "svelte",
+      "vite",
+    ],
     files: {
-      "vite.config.js": `import { sveltekit } from "@sveltejs/kit/vite";
-        export default { plugins: [sveltekit()] };`,
+      "vite.config.js": `import adapter from "@sveltejs/adapter-node";
+        import { sveltekit } from "@sveltejs/kit/vite";
+        export default { plugins: [sveltekit({ adapter: adapter() })] };`,
       "src/app.html": "%sveltekit.head% %sveltekit.body%",
       "src/routes/about/+server.js": `import { page } from "../../../shop.js";
         export const prerender = true;
-        export const GET = () => new Response(page);`,
+        export const GET = async () => new Response(await page());`,
+      "src/routes/+server.js": 'export { GET } from "./about/+server.js";',
     },
     build: "vite build",
+    start: "node build",
+    cleanupEvent: "sveltekit:shutdown",
   },
   Nuxt: {
     packages: ["nuxt@~4.7.1"],
@@ -77,7 +113,9 @@ const frameworks: Record<string, Framework> = {
       "server/shop.ts": shop,
       "server/routes/index.ts": nitroRoute("../shop"),
       "server/routes/about.ts": nitroRoute("../shop"),
+      "server/plugins/shop.ts": nitroPlugin("../shop"),
     },
+    cleanupEvent: "",
     build: "nuxt build",
     start: "node .output/server/index.mjs",
   },
@@ -87,7 +125,9 @@ const frameworks: Record<string, Framework> = {
       "nitro.config.js": `export default { ${topLevelAwait}, ${prerender} };`,
       "routes/index.js": nitroRoute("../shop.js"),
       "routes/about.js": nitroRoute("../shop.js"),
+      "plugins/shop.js": nitroPlugin("../shop.js"),
     },
+    cleanupEvent: "",
     build: "nitro build",
     start: "node .output/server/index.mjs",
   },
@@ -97,7 +137,7 @@ const frameworks: Record<string, Framework> = {
       "astro.config.js": `import node from "@astrojs/node";
         export default { adapter: node({ mode: "standalone" }) };`,
       "src/pages/about.js": `import { page } from "../../shop.js";
-        export const GET = () => new Response(page);`,
+        export const GET = async () => new Response(await page());`,
       "src/pages/index.js": `export { GET } from "./about.js";
         export const prerender = false;`,
     },
@@ -119,7 +159,7 @@ const frameworks: Record<string, Framework> = {
       "app/routes.js": `import { index, route } from "@react-router/dev/routes";
         export default [index("page.js"), route("about", "page.js", { id: "about" })];`,
       "app/page.js": `import { page } from "../shop.js";
-        export const loader = () => new Response(page);`,
+        export const loader = async () => new Response(await page());`,
     },
     build: "react-router build",
     start: "node_modules/.bin/react-router-serve build/server/index.js",
@@ -134,7 +174,7 @@ const frameworks: Record<string, Framework> = {
         });`,
       "handler.js": `import { eventHandler } from "vinxi/http";
         import { page } from "./shop.js";
-        export default eventHandler(() => page);`,
+        export default eventHandler(page);`,
     },
     build: "vinxi build",
   },
@@ -160,7 +200,7 @@ async function project({ files, packages }: Pick<Framework, "files" | "packages"
 const textOf = async ({ url }: ExampleServer) => await (await fetch(url)).text();
 
 it.for(Object.entries(frameworks))(
-  "%s builds without the data, and its server finishes a job before it exits",
+  "%s builds without the data, and its server stops in order",
   { timeout: 600_000 },
   async ([, framework]) => {
     const { app, settings, observe } = await project(framework);
@@ -173,11 +213,17 @@ it.for(Object.entries(frameworks))(
     for (const [at, variant] of framework.start ? variants.entries() : []) {
       who = observe();
       const own = { ...settings, ...variant, DATA_DIR: `${settings.DATA_DIR}-${at}` };
-      const server = await app.serve(framework.start!, own);
+      const CLEANUP_EVENT = framework.cleanupEvent ?? "SIGTERM";
+      const server = await app.serve(framework.start!, { ...own, CLEANUP_EVENT });
       expect(await textOf(server)).toBe("open");
       await expect.poll(() => who("began")).toHaveLength(1);
+      const response = textOf(server);
+      await expect.poll(() => who("asked")).toHaveLength(1);
       await server.stop("SIGTERM");
-      expect(who("ended")).toHaveLength(1);
+      expect(await response).toBe("open");
+      const order = ["served", "stopping", "ended", "cleaning", "cleaned", "closed"];
+      const events = who("").map((line) => line.split(" ")[0]!);
+      expect(events.filter((event) => order.includes(event))).toEqual(order);
       expect(server.output()).not.toContain("D_ENGINE");
     }
 
@@ -189,21 +235,18 @@ it.for(Object.entries(frameworks))(
   },
 );
 
-it.for(["3", "4"])(
-  "signal-exit %s does not count as a handler that ends the process",
-  async (major) => {
-    const main = `import { createServer } from "node:http";
+it.for(["3", "4"])("signal-exit %s does not disturb the stop", async (major) => {
+  const main = `import { createServer } from "node:http";
       import * as library from "signal-exit";
       (library.onExit ?? library.default)(() => {});
       const { page } = await import("./shop.js");
-      createServer((_, response) => response.end(page)).listen(process.env.PORT, process.env.HOST);`;
-    const packages = [`signal-exit@${major}`];
-    const { app, settings, observe } = await project({ files: { "main.js": main }, packages });
-    const who = observe();
-    const server = await app.serve("node main.js", settings);
-    expect(await textOf(server)).toBe("open");
-    await expect.poll(() => who("began")).toHaveLength(1);
-    expect(await server.stop("SIGTERM")).toBe(0);
-    expect([who("ended").length, server.output()]).toEqual([1, ""]);
-  },
-);
+      createServer(async (_, response) => response.end(await page())).listen(process.env.PORT, process.env.HOST);`;
+  const packages = [`signal-exit@${major}`];
+  const { app, settings, observe } = await project({ files: { "main.js": main }, packages });
+  const who = observe();
+  const server = await app.serve("node main.js", settings);
+  expect(await textOf(server)).toBe("open");
+  await expect.poll(() => who("began")).toHaveLength(1);
+  expect(await server.stop("SIGTERM")).toBe(0);
+  expect([who("ended").length, server.output()]).toEqual([1, ""]);
+});

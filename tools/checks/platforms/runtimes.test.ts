@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { it, onTestFinished } from "vitest";
 import { binaryOf } from "../packages/node-binary.mjs";
 import { copyPackageTo, expectReadmeToWork } from "./readme-programs.js";
@@ -27,6 +28,33 @@ const withThreads = `
   await engine.close();
   console.log(result);`;
 
+/** Sends itself SIGTERM during a request to the runtime's own server, while a job is running. */
+const withStop = `
+  import { once } from "node:events";
+  import process from "node:process";
+  import { setTimeout as sleep } from "node:timers/promises";
+  import { runInBackground, startEngine } from "d-engine/framework";
+  import { queue } from "d-engine/jobs";
+  const engine = await startEngine("stop");
+  const note = (text) => sleep(200).then(() => engine.client().put("a", text)).then(() => console.log(text));
+  const jobs = queue(engine.client(), "jobs");
+  await jobs.add({});
+  await new Promise((began) => runInBackground("jobs", (signal) => {
+    jobs.work(() => (began(), once(signal, "abort").then(() => note("job"))));
+  }));
+  const removed = () => note("removed");
+  process.on("SIGTERM", removed).on("SIGTERM", () => note("cleanup"));
+  async function respond() {
+    process.off("SIGTERM", removed).kill(process.pid, "SIGTERM");
+    await sleep(300);
+    await note("request");
+    return new Response();
+  }
+  const address = { hostname: "127.0.0.1", port: Number(process.env.PORT) };
+  if (globalThis.Bun) Bun.serve({ ...address, fetch: respond });
+  else Deno.serve({ ...address, onListen() {} }, respond);
+  await fetch("http://127.0.0.1:" + address.port);`;
+
 it.for([
   { name: "Bun", spec: "@oven/bun-linux-x64@1.5.0", file: "bin/bun", args: [] },
   {
@@ -36,7 +64,7 @@ it.for([
     args: ["run", "--allow-all"],
   },
 ])(
-  "the README's programs work on $name",
+  "the README's programs, threads and a clean stop work on $name",
   { timeout: 300_000 },
   async (runtime, { expect, skip }) => {
     skip(!isLinux || process.arch !== "x64", "downloads the runtime for Linux on x64");
@@ -57,5 +85,9 @@ it.for([
     writeFileSync(join(project, "threads.mjs"), withThreads);
     const options = { cwd: project, env, encoding: "utf8", timeout: 60_000 } as const;
     expect(execFileSync(binary, [...runtime.args, "threads.mjs"], options)).toBe("stored\n");
+    writeFileSync(join(project, "stop.mjs"), withStop);
+    const serving = { ...options, env: { ...env, PORT: String(await freePort()) } };
+    const stopped = execFileSync(binary, [...runtime.args, "stop.mjs"], serving);
+    expect(stopped).toBe("request\njob\ncleanup\n");
   },
 );

@@ -78,6 +78,21 @@ export function registerCopy(copy: RunningCopy, startedIn?: CopyGroup): () => vo
   };
 }
 
+const stoppedKey = Symbol.for("d-engine.copies-stopped");
+
+/** Whether `stopAllCopies` has been called, so that no timer should start more work. */
+export function areCopiesStopped(): boolean {
+  return stoppedKey in globalThis;
+}
+
+/** Stops every worker, schedule and leader task of this process, and resolves when they have ended. */
+export async function stopAllCopies(reason: EngineError, timeoutMs: number): Promise<void> {
+  Reflect.set(globalThis, stoppedKey, true);
+  const all = [...storesOfProcess().values()].flatMap((byName) => [...byName.values()]);
+  const copies = all.flatMap(({ running }) => [...running]);
+  await Promise.all(copies.map(({ stop }) => stop(reason, timeoutMs)));
+}
+
 function isDeliberate(copy: RunningCopy, older: RunningCopy[], group?: CopyGroup): boolean {
   if (copy.isDeliberate) return true;
   return older.every(

@@ -11,7 +11,7 @@ import { realSignal } from "./cheap-signal.js";
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
 export function settlesWithin(
   clock: Clock,
-  promise: Promise<void>,
+  promise: Promise<unknown>,
   delayMs: number,
 ): Promise<boolean> {
   return new Promise((resolve) => {

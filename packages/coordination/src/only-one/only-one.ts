@@ -2,6 +2,7 @@ import { declareCall, isFunction, isNumber, isOptions } from "@d-engine/client/i
 import { claim } from "../claim/claim.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isSkippedByBuild } from "../internal/framework-build.js";
+import { areCopiesStopped, registerCopy } from "../internal/running-copies.js";
 import { positive } from "../map/map-options.js";
 import { gateOf } from "../promised/start-gate.js";
 import { absentClient } from "../promised/with-client.js";
@@ -142,12 +143,16 @@ function guarded<Given extends readonly unknown[], Result>(
   };
   return async function (this: unknown, ...given) {
     // A timer may keep firing while the process shuts down.
-    if (scopeOf(client)?.stopReason !== undefined || isSkippedByBuild(what)) return undefined;
-    return await runningOn(client, async () => {
+    const isStopping = areCopiesStopped() || scopeOf(client)?.stopReason !== undefined;
+    if (isStopping || isSkippedByBuild(what)) return undefined;
+    const run = runningOn(client, async () => {
       return (await isFirst(everyMs ?? intervalOf(this, options.withinMs)))
         ? await work(...given)
         : undefined;
     });
+    // A shutdown waits for the run, before the application closes what the run needs.
+    const stop = () => Promise.allSettled([run]);
+    return await run.finally(registerCopy({ client, what, isDeliberate: true, stop }));
   };
 }
 

@@ -1,17 +1,28 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { Server, ServerResponse } from "node:http";
 import { nodeClock } from "@d-engine/server";
+import type { AppCleanup } from "./app-cleanup.js";
+import { DrainingServer } from "./draining-server.js";
 import { processWide } from "./process-wide.js";
+import { RuntimeServers } from "./runtime-servers.js";
 
 interface Exchange {
   readonly server: Server;
   readonly response: ServerResponse;
 }
 
-/** The process's HTTP servers that have had a request. A framework does not hand out its server. */
+interface Requests {
+  open: number;
+  onIdle?: () => void;
+}
+
+/** The process's HTTP servers. Frameworks do not hand them out, so diagnostics channels reveal them. */
 export class HttpServers {
-  /** Each promise resolves when its server has closed and has no connection left. */
-  readonly #open = new Map<Server, Promise<void>>();
+  readonly #known = new Map<Server, Requests>();
+  /** The known servers in the order of their first requests. */
+  readonly #served = new Set<Server>();
+  readonly #draining = new Map<Server, DrainingServer>();
+  readonly #ofRuntime = new RuntimeServers();
   #isStopping = false;
 
   static ofProcess(): HttpServers {
@@ -19,54 +30,88 @@ export class HttpServers {
   }
 
   private constructor() {
+    subscribe("tracing:net.server.listen:asyncEnd", (message) => {
+      this.#add((message as Exchange).server);
+    });
     subscribe("http.server.request.start", (message) => {
       const { server, response } = message as Exchange;
-      this.#add(server);
+      const requests = this.#add(server);
+      if (requests === undefined) return;
+      this.#served.add(server);
       // Otherwise a busy keep-alive connection would never end.
-      if (this.#isStopping && this.#open.has(server)) response.shouldKeepAlive = false;
+      if (this.#isStopping) response.shouldKeepAlive = false;
+      requests.open += 1;
+      response.on("close", () => {
+        if (--requests.open === 0) requests.onIdle?.();
+      });
     });
     subscribe("http.server.response.finish", (message) => {
       const { server } = message as Exchange;
-      this.#add(server);
-      if (this.#isStopping && !server.listening && this.#open.has(server))
+      if (this.#add(server) === undefined) return;
+      this.#served.add(server);
+      if (this.#isStopping && !server.listening)
         nodeClock.defer(() => server.closeIdleConnections());
     });
   }
 
   /** The engine's own servers are never added, because they are handed their connections. */
-  #add(server: Server): void {
-    if (this.#open.has(server) || !server.listening) return;
+  #add(server: Server): Requests | undefined {
     // An HTTP/2 server that also accepts HTTP/1 may lack the methods that end connections.
-    if (typeof server.closeAllConnections !== "function") return;
-    const closed = new Promise((resolve) => server.once("close", resolve));
-    this.#open.set(
-      server,
-      closed.then(() => void this.#open.delete(server)),
-    );
+    if (
+      !this.#known.has(server) &&
+      typeof server.closeAllConnections === "function" &&
+      server.listening
+    ) {
+      this.#known.set(server, { open: 0 });
+      server.once("close", () => {
+        this.#known.delete(server);
+        this.#served.delete(server);
+      });
+    }
+    return this.#known.get(server);
   }
 
   /** The origin of the server that has had the first request, if it has a TCP port. */
   get firstOrigin(): string | undefined {
-    const [server] = this.#open.keys();
+    const [server] = this.#served;
     const bound = server?.address();
     if (!bound || typeof bound === "string") return undefined;
     const host = bound.address.replace(/^(?:::|0\.0\.0\.0)$/, "localhost");
     return `http://${host.includes(":") ? `[${host}]` : host}:${bound.port}`;
   }
 
-  /** Ends each connection after its current request. Resolves when the first server has closed. */
-  async endKeepAlive(): Promise<void> {
+  /** Ends each connection after its current request. */
+  endKeepAlive(): void {
     this.#isStopping = true;
-    if (this.#open.size > 0) await Promise.race(this.#open.values());
   }
 
-  /** Stops accepting connections, and resolves when the open ones have ended. */
-  async close(): Promise<void> {
-    for (const server of this.#open.keys()) if (server.listening) server.close();
-    await Promise.all(this.#open.values());
+  /** Stops accepting connections, and resolves when the open requests have ended. */
+  async drain(): Promise<void> {
+    const ends = [...this.#known].map(([server, requests]) => this.#drainOne(server, requests));
+    await Promise.all([...ends, this.#ofRuntime.drain()]);
+  }
+
+  #drainOne(server: Server, requests: Requests): Promise<void> {
+    const draining = this.#draining.get(server) ?? new DrainingServer(server);
+    this.#draining.set(server, draining);
+    if (server.listenerCount("upgrade") === 0) return draining.drained;
+    // A WebSocket stays open until the application's cleanup closes it.
+    return new Promise((resolve) => {
+      requests.onIdle = resolve;
+      if (requests.open === 0) resolve();
+    });
   }
 
   disconnect(): void {
-    for (const server of this.#open.keys()) server.closeAllConnections();
+    for (const server of this.#known.keys()) server.closeAllConnections();
+    this.#ofRuntime.disconnect();
+  }
+
+  /** Lets the application close its servers. The returned function does so for those it has left. */
+  release(cleanup: AppCleanup): () => void {
+    for (const server of this.#draining.values()) server.release(cleanup);
+    return () => {
+      for (const server of this.#draining.values()) server.emitHeldEvent();
+    };
   }
 }

@@ -1,45 +1,49 @@
-import { settlesWithin } from "@d-engine/coordination/internal";
+import { once } from "node:events";
+import { scopeOf, settlesWithin, stopAllCopies } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
 import type { Engine } from "../engine.js";
+import { AppCleanup, CLEANUP_GRACE_MS, warn } from "./app-cleanup.js";
+import { HeldSignals, type Signal } from "./held-signals.js";
 import { HttpServers } from "./http-servers.js";
 import { nextOrigin } from "./phase.js";
 import { processWide } from "./process-wide.js";
 
 /** Requests and jobs get this long each, which fits into the 45 seconds that our guides allow. */
 export const SHUTDOWN_TIMEOUT_MS = 20_000;
-/** After the engine has closed, the application's own signal handlers get this long to finish. */
-const cleanupMs = 3_000;
+/** The least time that the engine gives to work that still holds a lock when it closes. */
+const closingMsMin = 1_000;
+/** Lets the grace period of the cleanup end without a warning. */
+const cleanupMsMin = CLEANUP_GRACE_MS + 500;
 const developmentMs = 500;
 /** npm forwards a Ctrl-C that its child has received too. A later one is the user's second. */
 const repeatMs = 1_000;
 
-type Signal = "SIGINT" | "SIGTERM";
 type ExitCode = Parameters<typeof process.exit>[0];
 
 /**
- * Ends a framework's process in order: requests, then background work and engines. Requests come
- * first, because they need the engine, and may wait for a job.
+ * Ends a framework's process in one order: requests, jobs, the application's cleanup, engines (rule:
+ * stop-order). The application's listeners hear the signal only when it is their turn.
  *
- * Next.js and Nitro finish their requests and then call `process.exit`, and Next.js has no hook in
- * between. So from the signal on, `process.exit` only notes its code. SvelteKit closes its server and
- * expects the event loop to run empty. Other frameworks do not handle signals at all.
+ * Next.js, Nitro and many applications end their cleanup with `process.exit`, but an engine cannot close
+ * synchronously. So from the signal on, `process.exit` only notes its code. SvelteKit expects the event
+ * loop to run empty. Other frameworks do not handle signals at all.
  */
 export class Shutdown {
   readonly #servers = HttpServers.ofProcess();
+  readonly #signals = new HeldSignals((signal) => this.#onSignal(signal));
   /** Each engine's `closeTimeoutMs`. */
   readonly #engines = new Map<Engine, number>();
   readonly #work = new Set<() => Promise<void>>();
   #begun: { readonly atMs: number; readonly exit: typeof process.exit } | undefined;
-  #wantedExit: { readonly code: ExitCode } | undefined;
   #isStoppingWork = false;
+  #cleanup: AppCleanup | undefined;
+  #wantedExit: { readonly code: ExitCode } | undefined;
+  /** Each call of `process.exit` ends the oldest wait, so a late call by Next.js ends only its own. */
+  readonly #exitWaits: (() => void)[] = [];
 
   static ofProcess(): Shutdown {
     return processWide("shutdown", () => new Shutdown());
-  }
-
-  private constructor() {
-    for (const signal of ["SIGINT", "SIGTERM"] as const)
-      process.prependListener(signal, () => this.#onSignal(signal));
   }
 
   get hasBegun(): boolean {
@@ -66,68 +70,112 @@ export class Shutdown {
 
   /** Ends the process with an error, so that its supervisor notices. */
   fail(): void {
-    if (!this.hasBegun) void this.#run({ code: 1 });
+    if (this.hasBegun) return;
+    this.#wantedExit = { code: 1 };
+    void this.#run(undefined);
   }
 
   #onSignal(signal: Signal): void {
-    if (this.#begun === undefined) void this.#run(isHandled(signal) ? undefined : { code: 0 });
+    if (this.#begun === undefined) void this.#run(signal);
     // Vite cleans up, removes its listener and sends the signal again, expecting to be killed.
-    else if (this.#wantedExit === undefined && !isHandled(signal)) process.exit(0);
+    else if (this.#cleanup?.isBusy === false && this.#signals.callsOf(signal).length === 0)
+      process.exit();
     else if (signal === "SIGINT" && nodeClock.nowMs() - this.#begun.atMs > repeatMs)
       this.#begun.exit.call(process, 130);
   }
 
-  /** Without `ownExit`, another handler of the signal closes the servers and ends the process. */
-  async #run(ownExit: { readonly code: ExitCode } | undefined): Promise<void> {
+  async #run(signal: Signal | undefined): Promise<void> {
     const { exit } = process;
     const { timeoutMs } = this;
-    this.#begun = { atMs: nodeClock.nowMs(), exit };
-    const kept = nodeClock.keepProcess?.();
-    this.#wantedExit = ownExit;
-    const exitWanted = new Promise<void>((resolve) => {
-      if (ownExit !== undefined) resolve();
-      process.exit = ((code) => {
-        this.#wantedExit ??= { code };
-        resolve();
-      }) as typeof exit;
-    });
-    // A development server has connections that never end.
-    const isDevelopment = process.env.NODE_ENV === "development";
-    const requestsMs = isDevelopment ? developmentMs : timeoutMs;
-    if (!(await settlesWithin(nodeClock, this.#finishRequests(exitWanted), requestsMs))) {
-      const message = `closing the HTTP connections that are still open after ${timeoutMs} ms (closeTimeoutMs)`;
-      if (!isDevelopment) process.emitWarning(message, { code: "D_ENGINE_SHUTDOWN" });
-      void this.#servers.close();
-      this.#servers.disconnect();
-    }
+    const atMs = nodeClock.nowMs();
+    this.#begun = { atMs, exit };
+    process.exit = ((code) => {
+      this.#wantedExit ??= { code };
+      this.#exitWaits.shift()?.();
+    }) as typeof exit;
+    // The later stages use the time that requests and jobs have left.
+    const leftMs = () => Math.min(timeoutMs, atMs + 2 * timeoutMs - nodeClock.nowMs());
+    await keptAlive(this.#finishRequests(signal, timeoutMs));
     this.#isStoppingWork = true;
-    await Promise.all([
-      ...[...this.#work].map((stop) => settlesWithin(nodeClock, stop(), timeoutMs)),
-      ...[...this.#engines.keys()].map((engine) => engine.close()),
-    ]);
-    // Lets warnings print.
-    await new Promise<void>((resolve) => nodeClock.defer(resolve));
-    kept?.cancel();
+    const jobsEndMs = nodeClock.nowMs() + timeoutMs;
+    await keptAlive(this.#finishJobs(timeoutMs));
+    const unusedMs = jobsEndMs - nodeClock.nowMs();
+    const lingerMs = await this.#cleanUp(signal, Math.max(cleanupMsMin, leftMs()));
+    await keptAlive(this.#closeEngines(Math.max(closingMsMin, Math.min(unusedMs, leftMs()))));
     process.exit = exit;
     const wanted = this.#wantedExit;
-    if (wanted !== undefined) process.exit(wanted.code ?? process.exitCode);
-    else nodeClock.setTimer(cleanupMs, () => process.exit());
+    if (wanted === undefined && lingerMs > 0) nodeClock.setTimer(lingerMs, () => process.exit());
+    else process.exit(wanted?.code ?? process.exitCode);
   }
 
-  async #finishRequests(exitWanted: Promise<void>): Promise<void> {
-    const serverClosed = this.#servers.endKeepAlive();
-    // Next.js runs the callbacks of `after` once its server has closed.
+  async #finishRequests(signal: Signal | undefined, timeoutMs: number): Promise<void> {
+    this.#servers.endKeepAlive();
+    // Next.js runs the callbacks of `after` once it has closed its server. They belong to the requests.
+    // It adds its listener, `cleanup`, before it loads the application.
     const isNext = nextOrigin() !== undefined && !process.env.NEXT_MANUAL_SIG_HANDLE;
-    await (isNext ? exitWanted : Promise.race([exitWanted, serverClosed]));
-    await this.#servers.close();
+    const closeNext = isNext && signal ? this.#signals.take(signal, "cleanup") : undefined;
+    const finish = async (): Promise<void> => {
+      if (closeNext !== undefined) {
+        const exited = this.#exitCall();
+        closeNext();
+        await exited;
+      }
+      await this.#servers.drain();
+    };
+    // A development server has connections that never end.
+    const isDevelopment = process.env.NODE_ENV === "development";
+    if (await settlesWithin(nodeClock, finish(), isDevelopment ? developmentMs : timeoutMs)) return;
+    if (!isDevelopment)
+      warn(
+        `closing the HTTP connections that are still open after ${timeoutMs} ms (closeTimeoutMs)`,
+      );
+    void this.#servers.drain();
+    this.#servers.disconnect();
+  }
+
+  async #finishJobs(timeoutMs: number): Promise<void> {
+    const reason = new EngineError("CLOSED", "the process is shutting down");
+    const ends = [...[...this.#work].map((stop) => stop()), stopAllCopies(reason, timeoutMs)];
+    await Promise.all(ends.map((end) => settlesWithin(nodeClock, end, timeoutMs)));
+  }
+
+  /** Resolves to how long the process may outlive its engines. */
+  async #cleanUp(signal: Signal | undefined, limitMs: number): Promise<number> {
+    const cleanup = new AppCleanup();
+    this.#cleanup = cleanup;
+    const listeners = signal === undefined ? [] : this.#signals.callsOf(signal);
+    const ended = Promise.race([
+      this.#exitCall().then(() => 0),
+      // The application's own listeners of this event may start more work.
+      once(process, "beforeExit").then(() => CLEANUP_GRACE_MS),
+      cleanup.finish(listeners, this.#servers.release(cleanup)),
+    ]);
+    const hasEnded = await settlesWithin(nodeClock, ended, limitMs);
+    cleanup.stop();
+    if (hasEnded) return await ended;
+    warn(`the application's cleanup has not finished after ${Math.round(limitMs)} ms`);
+    return 0;
+  }
+
+  async #closeEngines(timeoutMs: number): Promise<void> {
+    const close = (engine: Engine): Promise<void> => {
+      // `close` alone would give a job that is stuck its whole time again.
+      if (engine.state === "running") void scopeOf(engine.client())?.stop(nodeClock, timeoutMs);
+      return engine.close();
+    };
+    await Promise.all([...this.#engines.keys()].map(close));
+    // Lets warnings print.
+    await new Promise<void>((resolve) => nodeClock.defer(resolve));
+  }
+
+  /** Resolves at the next call of `process.exit`. */
+  #exitCall(): Promise<void> {
+    return new Promise((resolve) => this.#exitWaits.push(resolve));
   }
 }
 
-/** The package signal-exit, which many tools load, listens too. It acts only if no one else does. */
-function isHandled(signal: Signal): boolean {
-  const passive = [
-    Reflect.get(globalThis, Symbol.for("signal-exit emitter")),
-    Reflect.get(process, "__signal_exit_emitter__"),
-  ].reduce((sum: number, emitter?: { count?: number }) => sum + (emitter?.count ?? 0), 0);
-  return process.listenerCount(signal) > 1 + passive;
+async function keptAlive(stage: Promise<void>): Promise<void> {
+  const kept = nodeClock.keepProcess?.();
+  await stage;
+  kept?.cancel();
 }

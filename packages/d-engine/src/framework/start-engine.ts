@@ -12,8 +12,9 @@ import { SHUTDOWN_TIMEOUT_MS, Shutdown } from "./shutdown.js";
  * directory returns the same engine, with the settings of the first call. Do not close it after
  * a request.
  *
- * - On SIGTERM or SIGINT, open requests finish, then running jobs, and then the process exits. Each
- *   of the two waits takes at most `closeTimeoutMs`, which here is 20 seconds by default.
+ * - On SIGTERM or SIGINT, open requests finish, then running jobs. Only then do your own listeners get
+ *   the signal. After them the engine closes, and the process exits. Each wait takes at most
+ *   `closeTimeoutMs`, which here is 20 seconds by default.
  * - A build gets an empty engine in memory, and never opens the directory.
  * - If the engine fails, the process prints the error and exits with code 1, except in development.
  *
