@@ -52,7 +52,7 @@ export class FeatureLevels implements FeatureGate {
     return refusal;
   }
 
-  /** Whether every member is known to run 0.4.0 or later, which reads paged directories. @internal */
+  /** Whether every member is known to run a version that reads paged directories. @internal */
   get isUpgraded(): boolean {
     return this.#setup.recorded() >= EXCHANGE_LEVEL || this.#behind(EXCHANGE_LEVEL) === undefined;
   }

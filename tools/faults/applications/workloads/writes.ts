@@ -46,8 +46,7 @@ export class Writes {
     const entries: Write[] = [];
     const sendOne = (): Promise<unknown> => {
       const kind = random.weighted(weights);
-      if (kind === "add")
-        return this.#send(process, "add", (tag, options) => jobs.add(tag, options));
+      if (kind === "add") return this.#send(process, "add", (tag) => jobs.add(tag));
       if (kind === "entry") return this.#putOrDelete(process, entries);
       const key = random.pick(SHARED_KEYS);
       return this.#send(process, kind, async (tag, options) => {
@@ -150,7 +149,7 @@ export class Writes {
     const write: Write = { tag, kind, process, undoes, outcome: "unknown" };
     this.#all.push(write);
     process.note(`sends ${tag} (${kind})`);
-    const options = drawBounds(process);
+    const options = kind === "put" || kind === "txn" ? drawBounds(process) : undefined;
     const limits = { mayFail: () => options !== undefined };
     write.outcome = (await process.attempt(`${tag} (${kind})`, call(tag, options), limits)).outcome;
     process.note(`${tag} is ${write.outcome}`);
