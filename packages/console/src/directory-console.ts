@@ -89,13 +89,13 @@ function siteOf({ path, directory, identity }: DirectoryConsoleOptions): Site<Cl
 }
 
 function guardOf(options: DirectoryConsoleOptions, token: string): Guard<ClientContext> {
-  const { store, admin, level, listen, logger } = options;
+  const { store, directory, admin, level, listen, logger } = options;
   return {
     names: new Set([hostName(listen)]),
     authenticate: (request) => checkToken(request, token),
     admit: ({ from }) => {
       if (from !== "full" || level === "full")
-        return { store, level, withAdmin: (use) => use(admin) };
+        return { store, directory, level, withAdmin: (use) => use(admin) };
       const message = "this console cannot change anything; start it without --read-only";
       throw new EngineError("PERMISSION_DENIED", message);
     },

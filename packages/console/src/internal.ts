@@ -10,6 +10,7 @@ export { DirectoryConsole } from "./directory-console.js";
 export type { Health, Problem } from "./health/health-types.js";
 export { storeProblems } from "./health/problems.js";
 export { readHealth, within } from "./health/read-health.js";
+export { readSettingProblems } from "./health/setting-problems.js";
 export { JOB_METRICS } from "./metrics/job-metric-table.js";
 export { nodeJobMetrics } from "./metrics/node-job-metrics.js";
 export { readJobMetrics } from "./metrics/read-job-metrics.js";

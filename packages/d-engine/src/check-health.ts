@@ -4,14 +4,15 @@ import { type Health, readHealth } from "@d-engine/console/internal";
 import { isPromised } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import type { Engine } from "./engine.js";
+import type { EngineHandle } from "./engine-handle.js";
 import { isRemote, sourceGate } from "./store-source.js";
 
 const timeoutMsMax = 5_000;
 
 /**
  * Returns what the console's overview shows: the problems of the node, the store, the backups, the
- * queues, the schedules and the locks. It takes at most five seconds. A part that cannot be read in
- * that time, or with the user's permissions, is named in `unchecked`.
+ * settings, the queues, the schedules and the locks. It takes at most five seconds. A part that cannot
+ * be read in that time, or with the user's permissions, is named in `unchecked`.
  *
  * It also reports the workers and schedules of `source` that have stopped or cannot work. Only their
  * own process knows that, so call it in each process that has some.
@@ -47,6 +48,7 @@ async function healthOf(source: Engine | RemoteClient, timeoutMs: number): Promi
   return await readHealth({
     client: source.client(),
     status: () => source.admin.status(),
+    directory: (source as Engine & Pick<EngineHandle, "directoryAccess">).directoryAccess,
     timeoutMs,
   });
 }

@@ -35,6 +35,7 @@ import {
   ControlServer,
   type DirectoryClaim,
   EngineFailure,
+  type HostDuty,
   InProcessStandby,
   LOCK_NAME,
   startMemoryNode,
@@ -44,6 +45,7 @@ import { driverView, elected } from "./driver-view.js";
 import type { Engine } from "./engine.js";
 import { type DirectoryAccess, EngineHandle } from "./engine-handle.js";
 import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
+import { hashSettings } from "./host-settings.js";
 import { limitsOf } from "./limits-in-force.js";
 import {
   type AsEtcd,
@@ -71,7 +73,7 @@ export interface ClaimingConfig extends EngineConfig {
   readonly asEtcd?: AsEtcd;
   /** Whether `listen` is a default that the user did not choose. */
   readonly hasDefaultAddress?: boolean;
-  /** Called when this engine does not listen, and a process that would asks it to close. */
+  /** Called when this engine does not listen or take backups, and a process that would asks it to close. */
   readonly onHandOver?: () => void;
 }
 
@@ -119,6 +121,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     this.#adminServer = ports.adminServer;
     this.#timeoutMs = driver.requestTimeoutMs;
     this.#closeTimeoutMs = driver.closeTimeoutMs;
+    const settings = hashSettings(given);
     const status = () => ({
       identity: { nodeId: this.identity.nodeId, clusterId: this.identity.clusterId },
       leader: this.leaderInfo,
@@ -128,12 +131,13 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       address: this.address,
       adminAddress: this.adminAddress,
       limits: limitsOf(given),
+      settings,
       hasBackups: started.backups !== undefined,
       readsRenewalFiles: started.directory !== undefined,
       marksAlone: started.directory !== undefined,
     });
-    const handOver = (): boolean => {
-      if (this.#server !== undefined) return true;
+    const handOver = (duty: HostDuty): boolean => {
+      if ((duty === "listen" ? this.#server : started.backups) !== undefined) return true;
       onHandOver?.();
       return onHandOver !== undefined;
     };
@@ -205,7 +209,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   /** Without `dataDir`, the engine is in memory. */
   static async #start(given: Partial<ClaimingConfig>): Promise<EmbeddedEngine> {
     const { dataDir, signal, claim, asEtcd } = given;
-    const { settings, limits, etcd, listen, advertise, reachedAt } = nodeSettingsOf(given);
+    const { settings, etcd, listen, advertise, reachedAt } = nodeSettingsOf(given);
     const hooks = { logger: given.logger, onProgress: given.onProgress };
     const origin = given.hasDefaultAddress ? "default" : "configured";
     const { logger, onProgress } = guardedHooks(hooks);
@@ -244,7 +248,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
         started,
         { server, adminServer },
         settings,
-        limits,
+        withEtcdDefaults(given),
         given.onHandOver,
       );
       if (started.node.isOnlyMember) await elected(engine, started.node.driver, signal);
@@ -473,7 +477,6 @@ export function nodeSettingsOf(given: Partial<ClaimingConfig>) {
   return {
     ...port,
     etcd,
-    limits: limits as object,
     settings: resolveSettings({ ...limits, nodeId, address }),
   };
 }

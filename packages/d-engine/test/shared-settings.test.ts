@@ -1,9 +1,13 @@
+import { join } from "node:path";
 import { silentLogger } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { checkHealth } from "../src/check-health.js";
+import { runCli } from "../src/cli/run-cli.js";
 import { type ElectionDeps, nodeElectionDeps } from "../src/shared/election-deps.js";
 import { HostElection } from "../src/shared/host-election.js";
 import { HostStatus } from "../src/shared/host-status.js";
-import type { SharedConfig } from "../src/shared/shared-engine.js";
+import { type SharedConfig, SharedEngine } from "../src/shared/shared-engine.js";
+import { capture } from "./captured-io.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 import { clusterToJoin, freeAddress } from "./used-directories.js";
 
@@ -60,26 +64,137 @@ describe("a host that does not listen", () => {
     );
   });
 
-  it("takes over from a process that listens but is stuck", async () => {
+  it.each(["listen", "backupTo"])(
+    "waits for a process with %s, unless it is stuck",
+    async (name) => {
+      const directory = temporaryDirectory();
+      const settings = { [name]: name === "listen" ? await freeAddress() : temporaryDirectory() };
+      const host = await share(directory, settings);
+      const deps = { ...nodeElectionDeps };
+      const stuck = await HostElection.open({ dataDir: directory, ...settings }, deps);
+      onTestFinished(() => stuck.close());
+      deps.startEngine = (_, signal) =>
+        new Promise((_, reject) => signal.addEventListener("abort", reject));
+      const { clock: real } = nodeElectionDeps;
+      const clock = { ...real, nowMs: () => 10 * real.nowMs() };
+      const startedAtMs: number[] = [];
+      const startEngine: ElectionDeps["startEngine"] = (...args) => {
+        startedAtMs.push(clock.nowMs());
+        return nodeElectionDeps.startEngine(...args);
+      };
+      await host.close();
+      const sinceMs = clock.nowMs();
+      await share(directory, {}, { ...deps, clock, startEngine });
+      expect(startedAtMs[0]).toBeGreaterThanOrEqual(sinceMs + 2_000);
+    },
+  );
+});
+
+describe("a host that takes no backups", () => {
+  const backups = () => ({ backupTo: temporaryDirectory(), logger: silentLogger });
+
+  it.each([false, true])("hands over to one that does (inThread: %s)", async (inThread) => {
     const directory = temporaryDirectory();
-    const listen = await freeAddress();
-    const host = await share(directory, { listen });
-    const deps = { ...nodeElectionDeps };
-    const stuck = await HostElection.open({ dataDir: directory, listen }, deps);
-    onTestFinished(() => stuck.close());
-    deps.startEngine = (_, signal) =>
-      new Promise((_, reject) => signal.addEventListener("abort", reject));
-    const { clock: real } = nodeElectionDeps;
-    const clock = { ...real, nowMs: () => 10 * real.nowMs() };
-    const startedAtMs: number[] = [];
-    const startEngine: ElectionDeps["startEngine"] = (...args) => {
-      startedAtMs.push(clock.nowMs());
-      return nodeElectionDeps.startEngine(...args);
+    const worker = await share(directory, { inThread });
+    const web = await share(directory, backups());
+    await worker.client().put("order", "paid");
+    expect((await web.engine?.admin.status())?.backups).toBeDefined();
+  });
+
+  it("hands over even if it listens, to a process with the same address", async () => {
+    const [directory, listen] = [temporaryDirectory(), await freeAddress()];
+    await share(directory, { listen });
+    const elsewhere = await share(directory, { ...backups(), listen: await freeAddress() });
+    const offline = await share(directory, backups());
+    expect([elsewhere.engine, offline.engine]).toEqual([undefined, undefined]);
+    await elsewhere.close();
+    expect((await share(directory, { ...backups(), listen })).engine?.address).toBe(listen);
+  });
+
+  it("stays if the other process cannot host, which still starts", async () => {
+    const directory = temporaryDirectory();
+    const adminListen = await freeAddress();
+    await engineIn(temporaryDirectory(), { adminListen });
+    await share(directory);
+    await using web = await SharedEngine.start(directory, { ...backups(), adminListen });
+    await web.client().put("order", "paid", { timeoutMs: 20_000 });
+    await expect
+      .poll(async () => (await checkHealth(web)).problems[0], patience)
+      .toMatchObject({ severity: "error", area: "backup" });
+  });
+});
+
+describe("a setting that is not in force", () => {
+  const quiet = { logger: silentLogger };
+  const key = "sixteen characters";
+
+  it.each<[string, object, object, string[]]>([
+    ["backups", {}, { backupTo: "a", backupKey: key }, ["error backup asks for backups"]],
+    ["the same target", { backupTo: "a" }, { backupTo: "a/" }, []],
+    ["another target", { backupTo: "a" }, { backupTo: "b" }, ["error backup sets backupTo"]],
+    [
+      "a key",
+      { backupTo: "a" },
+      { backupTo: "a", backupKey: key },
+      ["error backup sets backupKey"],
+    ],
+    ["an admin port", {}, { adminListen: "127.0.0.1:0" }, ["warning node sets adminListen"]],
+    ["a limit", { keysMax: 2_000 }, { keysMax: 1_000 }, ["warning node sets keysMax"]],
+    ["nothing", { backupTo: "a", keysMax: 2_000 }, {}, []],
+    ["defaults", {}, { etcd: false, autoPromote: true, backupTo: "" }, []],
+    ["its own timeouts", {}, { closeTimeoutMs: 1_234, requestTimeoutMs: 12_345 }, []],
+  ])("is reported to the host while a guest asks for %s", async (_, ofHost, ofGuest, expected) => {
+    const [directory, targets] = [temporaryDirectory(), temporaryDirectory()];
+    const settingsOf = ({ backupTo, ...rest }: { backupTo?: string }) => {
+      return { ...quiet, ...rest, backupTo: backupTo ? join(targets, backupTo) : "" };
     };
+    const host = await engineIn(directory, settingsOf(ofHost));
+    const guest = await SharedEngine.start(directory, settingsOf(ofGuest));
+    onTestFinished(() => guest.close());
+    const found = (await checkHealth(host)).problems.map(({ severity, area, message }) => {
+      return `${severity} ${area} ${/asks for backups|sets \w+/.exec(message)}`;
+    });
+    expect(found).toEqual(expected);
+    await guest.close();
+    expect((await checkHealth(host)).problems).toEqual([]);
+  });
+
+  it("is reported by status if its process must not host", async () => {
+    const directory = temporaryDirectory();
+    await share(directory);
+    const settings = { ...quiet, backupTo: temporaryDirectory(), mayHost: false };
+    await using _web = await SharedEngine.start(directory, settings);
+    const { io, result } = capture();
+    await runCli(["status", "--data-dir", directory], io);
+    expect(result().out).toMatch(/problem +backup: Process \d+ .* asks for backups, but none/);
+  });
+
+  it("is reported for backups even if their process has not noticed the host", async () => {
+    const directory = temporaryDirectory();
+    const host = await engineIn(directory);
+    const blocked = await HostElection.open({ dataDir: directory, backupTo: temporaryDirectory() });
+    onTestFinished(() => blocked.close());
+    expect((await checkHealth(host)).problems).toMatchObject([{ area: "backup" }]);
+  });
+
+  it("is reported if a second start in the process has it, until that engine closes", async () => {
+    const directory = temporaryDirectory();
+    await using first = await SharedEngine.start(directory);
+    const second = await SharedEngine.start(directory, {
+      ...quiet,
+      backupTo: temporaryDirectory(),
+    });
+    expect((await checkHealth(first)).problems).toMatchObject([{ area: "backup" }]);
+    await second.close();
+    expect((await checkHealth(first)).problems).toEqual([]);
+  });
+
+  it("is no longer reported once its process is the host", async () => {
+    const directory = temporaryDirectory();
+    const host = await engineIn(directory);
+    await using guest = await SharedEngine.start(directory, { keysMax: 1_000 });
     await host.close();
-    const sinceMs = clock.nowMs();
-    await share(directory, {}, { ...deps, clock, startEngine });
-    expect(startedAtMs[0]).toBeGreaterThanOrEqual(sinceMs + 2_000);
+    await expect.poll(async () => (await checkHealth(guest)).problems, patience).toEqual([]);
   });
 });
 

@@ -44,7 +44,12 @@ export { restoreLatestInto } from "./backups/restore-latest.js";
 export { counting, type OnRestoreProgress } from "./backups/restore-progress.js";
 export { backupLogger } from "./backups/start-backups.js";
 export { thisHost } from "./bootstrap/own-member.js";
-export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
+export type {
+  ControlPort,
+  ControlRequest,
+  EngineStatus,
+  HostDuty,
+} from "./control/control-calls.js";
 export { optionsOf } from "./control/control-calls.js";
 export { adminOver, authOver } from "./control/control-client.js";
 export { ControlServer } from "./control/control-server.js";

@@ -2,6 +2,7 @@ import type { ClusterAdmin } from "@d-engine/client";
 import type { ConsoleLevel, ProcessesAnswer, SessionAnswer } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
 import type { Fields } from "../http/read-json.js";
+import type { LockDirectory } from "../store/read-processes.js";
 import type { Store } from "../store/store.js";
 
 /** The administration calls that a console makes. */
@@ -22,6 +23,8 @@ export type ConsoleAdmin = Pick<
  */
 export interface StoreContext {
   readonly store: Store;
+  /** Absent if the store is in memory or on another machine. */
+  readonly directory?: LockDirectory | undefined;
   /** Runs `use` with the administration of the node or host, with the caller's rights. */
   withAdmin<Result>(use: (admin: ConsoleAdmin) => Promise<Result>): Promise<Result>;
 }

@@ -10,7 +10,7 @@ const timeoutMs = 3_000;
 
 /** Returns the overview. Without `showsKeys`, it has only what `/metrics` also exposes. */
 export async function readOverview(
-  { store, withAdmin }: StoreContext,
+  { store, directory, withAdmin }: StoreContext,
   {
     showsKeys = true,
     leader,
@@ -19,7 +19,12 @@ export async function readOverview(
   await using client = new StoreClient(store);
   const status = async () => leader ?? (await withAdmin((admin) => admin.status({ timeoutMs })));
   const [health, directoryBytes] = await Promise.all([
-    readHealth({ client: showsKeys ? client : undefined, status, timeoutMs }),
+    readHealth({
+      client: showsKeys ? client : undefined,
+      status,
+      directory: showsKeys ? directory : undefined,
+      timeoutMs,
+    }),
     withAdmin((admin) => admin.space({ totalsOnly: true, timeoutMs })).then(
       ({ directory }) => directory?.totalBytes,
       (error: unknown) => {

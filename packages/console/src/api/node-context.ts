@@ -17,7 +17,8 @@ export function nodeContext(
   actor: Actor,
   { level, closed }: Pick<CallContext, "level" | "closed">,
 ): CallContext {
-  const { node, security, attempts, directory } = started;
+  const { node, security, attempts, directory: owned } = started;
+  const directory = owned && { lockDirectory: `${owned.path}/${LOCK_NAME}`, system: owned.system };
   const { nodeId, clusterId } = node.identity;
   const timeoutMs = timeoutOf(started);
   return {
@@ -25,6 +26,7 @@ export function nodeContext(
     closed,
     lacksLogin: node.auth.state.enabled && actor.token === undefined,
     store: nodeStore(started, actor),
+    directory,
     async withAdmin(use) {
       await using admin = new EmbeddedAdmin(node, node.driver, security, timeoutMs, actor);
       return await use(admin);
@@ -51,8 +53,7 @@ export function nodeContext(
     },
     async processes() {
       if (directory === undefined) return { host: null, guests: [], more: false };
-      const { path, system } = directory;
-      return await readProcesses({ lockDirectory: `${path}/${LOCK_NAME}`, system });
+      return await readProcesses(directory);
     },
   };
 }

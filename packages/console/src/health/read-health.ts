@@ -3,6 +3,7 @@ import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
 import { listLocks, listSchedules } from "@d-engine/coordination";
 import { dateMsOf, outagesOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
+import type { LockDirectory } from "../store/read-processes.js";
 import type { Health, Problem } from "./health-types.js";
 import { measureQueues } from "./measure-queues.js";
 import {
@@ -15,18 +16,22 @@ import {
   scheduleProblems,
   sentence,
 } from "./problems.js";
+import { readSettingProblems } from "./setting-problems.js";
 
 export interface HealthSource {
   /** `undefined` if the caller may see no keys. */
   readonly client: EngineClient | undefined;
   /** `undefined` if the caller reports on the nodes itself. */
   readonly status: (() => Promise<NodeReport>) | undefined;
+  /** The data directory, if the caller is on the node's machine. */
+  readonly directory?: LockDirectory | undefined;
   /** A blocked host responds to nothing, which is just what an overview has to report. */
   readonly timeoutMs: number;
 }
 
 /** Checks the node, the queues, the schedules and the locks. A part that fails leaves the others. */
-export async function readHealth({ client, status, timeoutMs }: HealthSource): Promise<Health> {
+export async function readHealth(source: HealthSource): Promise<Health> {
+  const { client, status, directory, timeoutMs } = source;
   const problems: Problem[] = [];
   const unchecked: string[] = [];
   const part = async <Result>(what: string, reading: Promise<Result> | undefined) => {
@@ -44,8 +49,11 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
       return undefined;
     }
   };
-  const [node, list, schedules, locks] = await Promise.all([
-    part("node", status?.()),
+  const reported = part("node", status?.());
+  const lost = directory && reported.then((node) => readSettingProblems(directory, node));
+  const [node, settings, list, schedules, locks] = await Promise.all([
+    reported,
+    part("settings", lost),
     part("queues", client && measureQueues(client)),
     part("schedules", client && listSchedules(client)),
     part("locks", client && listLocks(client)),
@@ -60,6 +68,7 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
   const now = dateMsOf(client === undefined ? systemClock : AbstractKvClient.clockOf(client));
   problems.push(
     ...(node === undefined ? [] : nodeProblems(node)),
+    ...(settings ?? []),
     ...(client === undefined ? [] : outagesOf(client).map(outageProblem)),
     ...(list?.unreadable ?? []).map(({ kind, name, message }): Problem => {
       return { severity: "error", area: kind, name, message: sentence(message) };

@@ -30,6 +30,7 @@ export class MountedStore {
     this.site = new Site(loadPageFiles(), calls);
     this.context = {
       store: clientStore(client, withoutLogin),
+      directory,
       withAdmin: (use) => use(admin()).catch((error) => Promise.reject(withoutLogin(error))),
     };
   }

@@ -41,7 +41,7 @@ import {
 } from "./reach-host.js";
 import type { SharedConfig } from "./shared-engine.js";
 import { SilentHost } from "./silent-host.js";
-import { awaitsListener } from "./successor.js";
+import { awaitsBetterHost } from "./successor.js";
 import type { Takeover } from "./takeover.js";
 
 export interface HostElectionConfig extends SharedConfig {
@@ -60,8 +60,8 @@ const hiddenHostRetryMs = 100;
 const takeoverStaggerMs = 25;
 /** Delays a CLI command's takeover so that regular engines get to take over first. */
 const temporaryDelayMs = 300;
-/** How long a process that does not listen leaves the directory to one that does. */
-const listenerFirstMs = 2_000;
+/** How long a process leaves the directory to one that takes precedence. */
+const precedenceMs = 2_000;
 /** The last host releases its ports only after the directory, so a successor tries this often. */
 const bindAttemptsMax = 10;
 /** A process gives up once the same page file has stopped its engine this often. */
@@ -200,6 +200,16 @@ export class HostElection implements SharedSurroundings {
     return (listen ?? initialCluster ?? join) !== undefined;
   }
 
+  /** Whether this process takes backups when it is the host. */
+  get backsUp(): boolean {
+    return Boolean(this.#config.backupTo);
+  }
+
+  /** Lets other processes see which settings of this process are not in force. */
+  recordLostSettings(names: readonly string[]): void {
+    this.#joined.recordLostSettings(names);
+  }
+
   /** Keeps a process that does not listen from taking over while the node has other voters. */
   noteVoters(nodeId: number, voters: readonly number[]): void {
     const isUnfit = !this.listens && voters.some((id) => id !== nodeId);
@@ -332,7 +342,7 @@ export class HostElection implements SharedSurroundings {
   async #hostOrVisit(): Promise<void> {
     const found = await this.#joined.find();
     if (!this.#mayHost) return await this.#visitOnly(found);
-    if (found !== undefined && !this.listens) await this.#letListenerGoFirst(found);
+    if (found !== undefined) await this.#letBetterHostGoFirst(found);
     let failure: Error | undefined;
     try {
       failure = await this.#serve();
@@ -349,11 +359,11 @@ export class HostElection implements SharedSurroundings {
     await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
   }
 
-  async #letListenerGoFirst(directory: GuestDirectory): Promise<void> {
+  async #letBetterHostGoFirst(directory: GuestDirectory): Promise<void> {
     const { clock } = this.#deps;
-    const untilMs = clock.nowMs() + listenerFirstMs;
+    const untilMs = clock.nowMs() + precedenceMs;
     // If the lock directory cannot be read, the attempt to host creates it or reports why.
-    const isAwaited = () => awaitsListener(directory).catch(() => false);
+    const isAwaited = () => awaitsBetterHost(directory, this).catch(() => false);
     while (!this.isClosed && clock.nowMs() < untilMs && (await isAwaited())) {
       await this.#pause(takeoverStaggerMs);
     }
@@ -391,7 +401,7 @@ export class HostElection implements SharedSurroundings {
   ): Promise<Error | undefined> {
     try {
       const directory = await this.#joined.require();
-      await this.#joined.showPresence(directory, true, this.listens);
+      await this.#joined.showPresence(directory, true, this);
       const { lockDirectory, system } = directory;
       const holder = await lockHolder(lockDirectory, system);
       const machine = holder?.machine ?? "";
@@ -445,7 +455,7 @@ export class HostElection implements SharedSurroundings {
     await this.#joined.showPresence(
       directory,
       this.#mayHost && this.#lastError === undefined,
-      this.listens,
+      this,
     );
     const visit = new AbortController();
     const end = (): void => visit.abort(this.#closing.signal.reason);

@@ -12,9 +12,10 @@ import {
 } from "@d-engine/server/internal";
 import type { DistantNode } from "../engine-proxy.js";
 import type { Readiness } from "../node-view.js";
-import { applyClusterSettings } from "./cluster-settings.js";
+import { checkStore } from "./cluster-settings.js";
 import type { HostElection } from "./host-election.js";
 import { describeSilence } from "./host-errors.js";
+import { claimPrecedence } from "./host-precedence.js";
 
 /** How often a guest asks for the leader of a cluster. */
 const clusterPollMs = 500;
@@ -61,7 +62,11 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
     );
     if (status.#status === undefined) throw (await election.closed) ?? election.closedError;
     try {
-      if (election.listens) await status.#keepAlive.during(applyClusterSettings(election, status));
+      const { listens, backsUp, engine, config } = election;
+      if (listens && engine === undefined)
+        await status.#keepAlive.during(checkStore(election, status));
+      if ((listens || backsUp) && config.mayHost !== false)
+        await status.#keepAlive.during(claimPrecedence(election, status));
     } catch (error) {
       await election.close();
       throw error;

@@ -3,6 +3,7 @@ import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { Presence } from "@d-engine/server";
 import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
 import type { ElectionDeps } from "./election-deps.js";
+import type { HostDuties } from "./successor.js";
 
 /**
  * A host or guest process's state in a shared directory: the directory and store that the process
@@ -48,15 +49,24 @@ export class JoinedDirectory {
   async showPresence(
     directory: GuestDirectory,
     isCandidate: boolean,
-    listens: boolean,
+    { listens = false, backsUp = false }: HostDuties,
   ): Promise<void> {
-    this.#presence ??= await Presence.show(directory.lockDirectory, directory.system, listens);
+    this.#presence ??= await Presence.show(
+      directory.lockDirectory,
+      directory.system,
+      listens,
+      backsUp,
+    );
     this.introduce(isCandidate);
   }
 
   /** Lets the other processes know whether they can count on this process to take over. */
   introduce(isCandidate: boolean): void {
     this.#presence?.introduce(processLabel, isCandidate);
+  }
+
+  recordLostSettings(names: readonly string[]): void {
+    this.#presence?.recordLostSettings(names);
   }
 
   /** The number of processes that should try to take over before this one. */

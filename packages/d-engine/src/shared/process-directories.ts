@@ -1,17 +1,19 @@
 import { resolve } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { files } from "@d-engine/platform/internal";
-import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
-import { backupLogger, DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
+import { ENGINE_DEFAULTS } from "@d-engine/server";
+import { DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
 import { followTakeovers } from "./follow-takeovers.js";
 import { HostElection } from "./host-election.js";
 import { HostStatus, isAlone, isIsolated } from "./host-status.js";
+import { LostSettings } from "./lost-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
 /** This process's part in a shared directory. */
 interface OpenDirectory {
   readonly election: HostElection;
   readonly status: HostStatus;
+  readonly lostSettings: LostSettings;
 }
 
 /** One `SharedEngine`'s use of a directory. The directory closes when the last user leaves. */
@@ -35,9 +37,9 @@ export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> 
   const entry = isUsable ? known : newEntry(name, config);
   entry.users += 1;
   const opened = await entry.opening;
-  const stopWarning = config.backupTo ? warnWithoutBackups(opened.status, config) : undefined;
+  const stopComparing = opened.lostSettings.watch(config);
   const leave = async (): Promise<void> => {
-    stopWarning?.();
+    stopComparing();
     entry.users -= 1;
     if (entry.users > 0) return;
     entry.isOver = true;
@@ -53,23 +55,6 @@ export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> 
   if (isOffline && config.listen !== undefined)
     process.emitWarning(`listen is ignored: ${opener}`, { code: "D_ENGINE_NOT_LISTENING" });
   return { ...opened, leave };
-}
-
-/** Only the host's settings count, so a host without `backupTo` would silently end the backups. */
-function warnWithoutBackups(status: HostStatus, { logger }: SharedConfig): () => void {
-  const log = backupLogger(guardedHooks({ logger }).logger);
-  let hadBackups = true;
-  const check = (): void => {
-    const { hasBackups = false } = status.current;
-    if (hadBackups && !hasBackups) {
-      log.warn(
-        "no backups are taken, because the host was started without backupTo; give every process the same settings",
-      );
-    }
-    hadBackups = hasBackups;
-  };
-  check();
-  return status.subscribe(check);
 }
 
 function newEntry(name: string, config: SharedConfig): Entry {
@@ -109,7 +94,7 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
     renewsForTakeover: () => takeover.allowsRenewalFiles && cannotLoseLeases(),
     renewsForHost: () => election.host.isPresent && isHonored() && cannotLoseLeases(),
   });
-  return { election, status };
+  return { election, status, lostSettings: new LostSettings(election, status) };
 }
 
 /**
@@ -117,7 +102,7 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
  * copy of an older version keeps its own map and takes part like another process.
  */
 function directoriesOfProcess(): Map<string, Entry> {
-  const key = Symbol.for("d-engine.shared.3");
+  const key = Symbol.for("d-engine.shared.4");
   const shared = globalThis as { [key]?: Map<string, Entry> };
   shared[key] ??= new Map();
   return shared[key];

@@ -19,16 +19,27 @@ export interface Successor {
   readonly readsRenewalFiles: boolean;
 }
 
-/** Whether the directory is free, and a process that listens has promised to take it over. */
-export async function awaitsListener({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
+/** The duties that a process would have as the host. */
+export interface HostDuties {
+  readonly listens?: boolean;
+  readonly backsUp?: boolean;
+}
+
+/** Whether the directory is free, and a process that takes precedence has promised to take it over. */
+export async function awaitsBetterHost(
+  { lockDirectory, system }: GuestDirectory,
+  own: HostDuties,
+): Promise<boolean> {
   if ((await livingHolder(lockDirectory, system)) !== undefined) return false;
-  const found = await listSharers(
-    lockDirectory,
-    system,
-    1,
-    (one) => one.isCandidate && one.listens === true,
-  );
+  const found = await listSharers(lockDirectory, system, 1, (one) => {
+    return one.isCandidate && precedenceOf(one) > precedenceOf(own);
+  });
   return found.length > 0;
+}
+
+/** Listening comes first, because a cluster cannot work without it. */
+function precedenceOf({ listens, backsUp }: HostDuties): number {
+  return (listens ? 2 : 0) + (backsUp ? 1 : 0);
 }
 
 /** Returns the process that has locked the directory, or else one that has promised to try. */

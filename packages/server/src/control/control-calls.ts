@@ -74,6 +74,9 @@ export function effectOf(method: string): Effect | undefined {
   return effects.get(method);
 }
 
+/** The argument of `handOver`: what the caller would do as the host. 0.5.0 omits it, and means `listen`. */
+export type HostDuty = "listen" | "backups";
+
 /** The result of the `status` method. It crosses processes of different versions, so only add fields. */
 export interface EngineStatus {
   readonly identity: Pick<NodeIdentity, "nodeId" | "clusterId">;
@@ -87,6 +90,8 @@ export interface EngineStatus {
   readonly adminAddress: string | undefined;
   /** The limits in force, by the names of their settings. */
   readonly limits: Readonly<Record<string, number>>;
+  /** Hashes of the settings that the host was given, by name. Hosts before 0.6.0 omit them. */
+  readonly settings?: Readonly<Record<string, string>>;
   /** Whether scheduled backups are on. Older hosts omit it. */
   readonly hasBackups?: boolean;
   /** Whether the host reads renewal files (rule: standby-renewals). Older hosts omit it. */

@@ -1,7 +1,13 @@
 import { randomUUID } from "node:crypto";
 import type { AuthAdmin, ClusterAdmin, SnapshotOptions } from "@d-engine/client";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
-import { type ControlRequest, type EngineStatus, effectOf, optionsOf } from "./control-calls.js";
+import {
+  type ControlRequest,
+  type EngineStatus,
+  effectOf,
+  type HostDuty,
+  optionsOf,
+} from "./control-calls.js";
 
 /** The parts of an engine that other threads and processes may call. */
 export interface Controlled {
@@ -9,8 +15,8 @@ export interface Controlled {
   readonly auth: () => AuthAdmin;
   readonly metrics: () => unknown;
   readonly status: () => EngineStatus;
-  /** Leaves the directory to a process that listens. Returns false if the node stays without a port. */
-  readonly handOver?: () => boolean;
+  /** Leaves the directory to a process that has `duty`. Returns false if the node stays without it. */
+  readonly handOver?: (duty: HostDuty) => boolean;
 }
 
 const downloadsMax = 8;
@@ -40,7 +46,7 @@ export class ControlServer {
       case "status":
         return this.#engine.status();
       case "handOver":
-        return this.#engine.handOver?.() ?? false;
+        return this.#engine.handOver?.(args[0] === "backups" ? "backups" : "listen") ?? false;
       case "openDownload":
         return this.#openDownload(args[0] as SnapshotOptions | undefined);
       case "readDownload":

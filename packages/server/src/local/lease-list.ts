@@ -49,6 +49,10 @@ export interface ListHeader {
   readonly isCandidate?: boolean;
   /** Set if the process would serve other machines as the host. */
   readonly listens?: true;
+  /** Set if the process would take backups as the host. */
+  readonly backsUp?: true;
+  /** The names of the process's settings that are not in force, if there are any. */
+  readonly lostSettings?: readonly string[];
 }
 
 export interface LeaseList extends Partial<ListHeader> {

@@ -40,6 +40,7 @@ export class Presence {
   #label: (() => string) | undefined;
   #writtenLabel: string | undefined;
   #isCandidate = false;
+  #lostSettings: readonly string[] = [];
 
   private constructor(guest: string, system: LocalSystem, header: ListHeader, socket: NamedSocket) {
     this.#guest = guest;
@@ -53,9 +54,14 @@ export class Presence {
     lockDirectory: string,
     system: LocalSystem = localSystem,
     listens = false,
+    backsUp = false,
   ): Promise<Presence> {
     const id = drawGuestId(system);
-    const header = { ...(await ownHeader(system)), ...(listens && { listens }) };
+    const header = {
+      ...(await ownHeader(system)),
+      ...(listens && { listens }),
+      ...(backsUp && { backsUp }),
+    };
     const server = system.net.createServer((socket) => socket.unref().destroy());
     const socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, { system });
     return new Presence(join(lockDirectory, id), system, header, socket);
@@ -69,6 +75,13 @@ export class Presence {
     const isKnown = label() === this.#writtenLabel && isCandidate === this.#isCandidate;
     [this.#label, this.#isCandidate] = [label, isCandidate];
     if (!isKnown) this.#rewrite();
+  }
+
+  /** Names the settings of this process that are not in force. @internal */
+  recordLostSettings(names: readonly string[]): void {
+    if (names.join() === this.#lostSettings.join()) return;
+    this.#lostSettings = names;
+    this.#rewrite();
   }
 
   /** Counts the live processes whose names sort before this process's name. */
@@ -134,7 +147,8 @@ export class Presence {
     const label = this.#label?.();
     this.#writtenLabel = label;
     const about = label && { label, isCandidate: this.#isCandidate };
-    const text = formatLeaseList({ ...this.#header, ...about }, this.#leases);
+    const lost = this.#lostSettings.length > 0 && { lostSettings: this.#lostSettings };
+    const text = formatLeaseList({ ...this.#header, ...about, ...lost }, this.#leases);
     this.#write(this.#leases.size, () =>
       replaceFileSync(this.#guest + leasesEnding, text, this.#system.pinned),
     );

@@ -1,16 +1,14 @@
 import { join } from "node:path";
 import type { LocalSystem } from "@d-engine/storage";
 import { probeSocket } from "@d-engine/storage/internal";
-import { guestEnding, leasesEnding, readLeaseList } from "./lease-list.js";
+import { guestEnding, type ListHeader, leasesEnding, readLeaseList } from "./lease-list.js";
 
 /** A process that uses a shared directory. */
-export interface Sharer {
+export interface Sharer extends Pick<ListHeader, "listens" | "backsUp" | "lostSettings"> {
   /** The text that the process gave to `Presence.introduce`. Version 0.2.0 records none. */
   readonly label: string | undefined;
   /** Whether the process has said that it takes over when the host exits. */
   readonly isCandidate: boolean;
-  /** Set if the process would serve other machines as the host. */
-  readonly listens?: true;
 }
 
 /**
@@ -28,8 +26,14 @@ export async function listSharers(
     if (sharers.length === limit) break;
     if (!name.endsWith(guestEnding)) continue;
     const guest = join(lockDirectory, name.slice(0, -guestEnding.length));
-    const { label, isCandidate, listens } = await readLeaseList(guest + leasesEnding, system);
-    const sharer = { label, isCandidate: isCandidate === true, ...(listens && { listens }) };
+    const list = await readLeaseList(guest + leasesEnding, system);
+    const { label, isCandidate, listens, backsUp, lostSettings } = list;
+    const sharer = {
+      ...{ label, isCandidate: isCandidate === true },
+      ...(listens && { listens }),
+      ...(backsUp && { backsUp }),
+      ...(lostSettings && { lostSettings }),
+    };
     if (!isWanted(sharer)) continue;
     const state = await probeSocket(guest + guestEnding, system);
     if (state === "alive" || state === "unknown") sharers.push(sharer);

@@ -61,7 +61,7 @@ async function write() {
 
 export const commands = {
   loaded: async () => undefined,
-  /** @param {string} dataDir @param {{ mayHost?: boolean, cacheBytes?: number }} [options] */
+  /** @param {string} dataDir @param {{ mayHost?: boolean, cacheBytes?: number, backupTo?: string }} [options] */
   async startShared(dataDir, options = {}) {
     const shared = await SharedEngine.start(dataDir, { ...settings, ...options });
     [engine, client] = [shared, shared.client()];
@@ -137,6 +137,7 @@ export const commands = {
     mixed ??= openMixedQueue((await load("d-engine/jobs")).queue, client);
     return /** @type {unknown} */ (await Reflect.apply(mixed[method], mixed, args));
   },
+  hasBackups: async () => (await engine.admin.status()).backups !== undefined,
   saveSnapshot: async () => void (await engine.admin.saveSnapshot()),
   close: () => engine.close(),
 };

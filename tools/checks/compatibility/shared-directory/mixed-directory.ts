@@ -30,7 +30,10 @@ export class MixedDirectory {
     return app;
   }
 
-  async share(version: Version, options: { mayHost?: boolean; cacheBytes?: number } = {}) {
+  async share(
+    version: Version,
+    options: { mayHost?: boolean; cacheBytes?: number; backupTo?: string } = {},
+  ) {
     const app = await this.spawn(version);
     await app.call("startShared", this.dataDir, options);
     return app;

@@ -403,6 +403,18 @@ describe.each(RELEASES)(
     if (!release.sharesDirectories) return;
 
     if (!isConverted)
+      it("takes backups beside an old host that has none, or reports that it does not", async ({
+        dir,
+      }) => {
+        const old = await dir.share("old");
+        const recent = await dir.share("new", { backupTo: `${dir.dataDir}-backups` });
+        const handsOver = release.version !== "0.4.0";
+        expect(await agreedHost([old, recent])).toBe(handsOver ? recent : old);
+        expect(await old.call("hasBackups")).toBe(handsOver);
+        expect((await dir.cli("new", "status")).includes("asks for backups")).toBe(!handsOver);
+      });
+
+    if (!isConverted)
       it("is refused by the release after an addition to a counter, until it is restored", async ({
         dir,
       }) => {

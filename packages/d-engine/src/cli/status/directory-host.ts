@@ -18,11 +18,11 @@ export interface HostReport {
 /** Reports on the host of a data directory, without needing a response from it. */
 export class DirectoryHost {
   readonly endpoint: string;
-  readonly #directory: GuestDirectory;
+  readonly directory: GuestDirectory;
   readonly #dataDir: string;
 
   constructor(directory: GuestDirectory, dataDir: string) {
-    this.#directory = directory;
+    this.directory = directory;
     this.#dataDir = dataDir;
     // The endpoint appears in the output, so prefer the path that the user knows.
     const path = `${directory.lockDirectory}/${localPortName}`;
@@ -48,14 +48,14 @@ export class DirectoryHost {
   }
 
   async #state() {
-    const found = await findSuccessor(this.#directory);
+    const found = await findSuccessor(this.directory);
     if (found?.sinceMs !== undefined) return { kind: "present", host: found } as const;
     if (found !== undefined) return { kind: "takingOver", successor: found } as const;
-    const { lockDirectory, system } = this.#directory;
+    const { lockDirectory, system } = this.directory;
     // Version 0.1.0 keeps no record, and the socket of a process on another machine looks dead.
     const isHidden =
       (await askLockHolder(lockDirectory, system)) !== undefined ||
-      (await isHostRemote(this.#directory));
+      (await isHostRemote(this.directory));
     return isHidden ? undefined : ({ kind: "absent" } as const);
   }
 }

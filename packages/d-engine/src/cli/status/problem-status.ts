@@ -1,10 +1,17 @@
 import { connectLazily, isEngineError, type NodeReport } from "@d-engine/client";
-import { type Health, type Problem, readHealth, storeProblems } from "@d-engine/console/internal";
+import {
+  type Health,
+  type Problem,
+  readHealth,
+  readSettingProblems,
+  storeProblems,
+} from "@d-engine/console/internal";
 import { shellWord } from "@d-engine/core/internal";
 import { visibleLine } from "../printable.js";
 import type { RemoteOptions } from "../remote-options.js";
 import { commandFor, labeled } from "../space/space-output.js";
 import { leaderReport } from "./backup-status.js";
+import type { DirectoryHost } from "./directory-host.js";
 import type { AskedNodes } from "./space-status.js";
 
 /** `status` must respond quickly, even if the leader cannot be reached from here. */
@@ -13,14 +20,15 @@ const locksShown = 5;
 
 /** Returns the part of `d-engine status` that names failing queues, missed schedules and stuck locks. */
 export async function problemStatus(
-  options: RemoteOptions,
+  options: RemoteOptions & { readonly host?: DirectoryHost },
   asked: AskedNodes,
 ): Promise<{ readonly lines: readonly string[]; readonly json: object }> {
   const leader = leaderReport(asked.reports);
   if (leader === undefined) return { lines: [], json: {} };
   const health = await checkStore(options, leader, asked);
   const { contended, unchecked } = health;
-  const problems = [...storeProblems(leader), ...health.problems];
+  const settings = options.host ? await readSettingProblems(options.host.directory, leader) : [];
+  const problems = [...storeProblems(leader), ...settings, ...health.problems];
   const lines = [
     ...problems.flatMap((problem) => problemLines(problem, options)),
     ...unchecked.map((text) => labeled("unchecked", visibleLine(text))),

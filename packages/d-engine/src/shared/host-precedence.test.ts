@@ -1,15 +1,15 @@
 import { nodeClock } from "@d-engine/server";
 import { expect, it, vi } from "vitest";
-import { applyClusterSettings } from "./cluster-settings.js";
 import type { HostElection } from "./host-election.js";
+import { claimPrecedence } from "./host-precedence.js";
 import type { HostStatus } from "./host-status.js";
 
 /** Starts a guest whose hosts all agree to hand over. */
 function guest(clock = nodeClock) {
   const logger = { warn: vi.fn() };
   const status = { current: {}, control: vi.fn(async () => true), subscribe: vi.fn() };
-  const election = { config: { logger }, logger, host: {}, engine: {} };
-  const started = applyClusterSettings(
+  const election = { config: { logger }, logger, host: {}, listens: true };
+  const started = claimPrecedence(
     election as unknown as HostElection,
     status as unknown as HostStatus,
     clock,
