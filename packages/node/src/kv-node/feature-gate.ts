@@ -38,6 +38,8 @@ export interface FeatureGate {
    * `undefined`, and the cluster records the level.
    */
   refusal(level: number): EngineError | undefined;
+  /** Can refuse a level that is not recorded yet, for a reason other than the members. @internal */
+  objection?: (level: number) => EngineError | undefined;
   /** Call when a process, which may be of an older release, joins the node's directory. @internal */
   readonly onProcessJoined?: () => void;
 }

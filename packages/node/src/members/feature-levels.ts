@@ -20,8 +20,6 @@ export interface FeatureLevelsSetup {
   /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly logger: Logger;
-  /** @internal */
-  readonly objection?: LevelObjection | undefined;
 }
 
 /**
@@ -32,6 +30,8 @@ export interface FeatureLevelsSetup {
  * the level entry.
  */
 export class FeatureLevels implements FeatureGate {
+  /** @internal */
+  objection?: LevelObjection;
   /** @internal */
   onProcessJoined?: () => void;
   readonly #setup: FeatureLevelsSetup;
@@ -44,7 +44,7 @@ export class FeatureLevels implements FeatureGate {
   refusal(level: number): EngineError | undefined {
     const { recorded } = this.#setup;
     if (recorded() >= level) return undefined;
-    const objection = this.#recording < level ? this.#setup.objection?.(level) : undefined;
+    const objection = this.#recording < level ? this.objection?.(level) : undefined;
     const refusal = objection ?? this.#behind(level);
     // The level entry is queued ahead of the command that needs it, so either it is logged first or
     // neither is logged.

@@ -270,13 +270,13 @@ function featuresOf<Result, Way extends PeerWay>(
   driver.ticks.subscribe(() => usable.tick());
   const levels = new FeatureLevels({
     self,
-    objection: levelObjection,
     recorded: () => records.level,
     configuration: () => driver.status().configuration,
     announced: (id) => peers.admission.featureLevelOf(id),
     propose: (command) => driver.proposeSystem(command),
     logger,
   });
+  if (levelObjection !== undefined) levels.objection = levelObjection;
   levels.onProcessJoined = () => usable.review();
   return levels;
 }

@@ -2,4 +2,6 @@
  * The names that users get with the next release, by the entry point of the published package. Each
  * will be supported in every later release. A name that only our own packages need belongs in `./internal`.
  */
-export const ADDED: Readonly<Record<string, readonly string[]>> = {};
+export const ADDED: Readonly<Record<string, readonly string[]>> = {
+  "d-engine/coordination": ["CounterAddOptions"],
+};

@@ -49,7 +49,7 @@ export const REMOVED: readonly Removal[] = [
   ...["KvCommand", "WriteCommand"].map((name) => ({
     from: "@d-engine/codec",
     name,
-    changedIn: "0.4.0",
+    changedIn: "0.6.0",
     reason: "the log has a new kind of command, which an exhaustive switch must handle",
   })),
 ];
