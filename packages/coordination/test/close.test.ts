@@ -80,7 +80,7 @@ describe("close() during an outage", () => {
     async ({ put }) => {
       const { one, write } = await resolved(put(client));
       client.fate = (kind) => ({
-        thereMs: kind === "txn" || kind === "put" ? undefined : 1,
+        thereMs: kind === "add" || kind === "put" ? undefined : 1,
         backMs: 1,
       });
       const written = follow(write());
