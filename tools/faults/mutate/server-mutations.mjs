@@ -109,11 +109,11 @@ export const serverMutations = [
   },
   {
     name: "repeatable-write-overtakes",
-    breaks: "a repeatable write stays behind a write that waits for its session",
-    file: "packages/server/src/local/host-connection.ts",
-    find: " || this.#session.hasDelayedWrites",
+    breaks: "a lost repeatable write does not fail an earlier write in the session",
+    file: "packages/server/src/local/write-queue.ts",
+    find: " || this.#sessionWrites > 0",
     replace: "",
-    tests: ["packages/d-engine/test/shared-writes.test.ts"],
+    tests: ["packages/server/test/local/write-queue.test.ts"],
   },
   {
     name: "late-close-removes-the-next-socket",

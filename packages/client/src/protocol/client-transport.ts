@@ -16,6 +16,8 @@ export type TransportRequest =
       readonly command: Uint8Array;
       /** See `WriteOptions.onOrdered`. A transport may ignore it. */
       readonly onOrdered?: (() => void) | undefined;
+      /** See `WriteOptions.keepsOrder`. A transport may ignore it. */
+      readonly keepsOrder?: boolean | undefined;
     }
   | {
       readonly kind: "read";

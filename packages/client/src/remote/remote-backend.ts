@@ -135,7 +135,8 @@ export class RemoteBackend implements Backend {
     finish: (outcome: KvWriteOutcome) => T,
     options: WriteOptions | undefined,
   ): Promise<T> {
-    const request = { kind: "write", command, onOrdered: options?.onOrdered } as const;
+    const { onOrdered, keepsOrder } = options ?? {};
+    const request = { kind: "write", command, onOrdered, keepsOrder } as const;
     return this.#caller.runWith<"write", T>(
       { kind: "write", route: "leader", request },
       options,
@@ -260,7 +261,7 @@ function outcomeOf(answer: WriteAnswer): KvWriteOutcome {
   const { succeeded, revision, existed, detail } = answer;
   // Most write results have no `detail`.
   if (detail === undefined) return answer as KvWriteOutcome;
-  return { succeeded, revision, existed, detail: detailOf(detail) };
+  return { succeeded, revision, existed, detail: detailOf(detail), detailBytes: detail.length };
 }
 
 /** Decodes a command's result. The command was applied even if decoding fails. */

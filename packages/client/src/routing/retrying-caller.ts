@@ -8,6 +8,7 @@ import {
   sleep,
 } from "@d-engine/core";
 import type { CallOptions } from "../api/client-types.js";
+import type { WriteOptions } from "../api/kv/kv-port.js";
 import { decideRetry, type OperationKind } from "../api/retry.js";
 import type {
   ClientTransport,
@@ -81,12 +82,12 @@ export class RetryingCaller {
    */
   runWith<Method extends TransportMethod, T>(
     operation: Operation<Method>,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
     finish: (result: TransportResults[Method]) => T,
   ): Promise<T> {
     const signal = options?.signal;
-    const pausedUntilMs =
-      options?.timeoutMs === undefined ? this.#options.pausedUntilMs : undefined;
+    const isDefaultTimeout = options?.timeoutMs === undefined || options.isDefaultTimeout;
+    const pausedUntilMs = isDefaultTimeout ? this.#options.pausedUntilMs : undefined;
     let timeoutMs: number;
     let deadlineMs: number;
     let address: string;
@@ -107,6 +108,10 @@ export class RetryingCaller {
     return answer.then(
       (first) => {
         if (first.kind === "failed") {
+          if (options?.sendsOnce) {
+            this.#leave();
+            throw errorOfFailure(first.failure, operation.kind);
+          }
           const asked = { address, timeoutMs, deadlineMs, signal, pausedUntilMs };
           return this.#retry(operation, asked, first.failure).then(finish);
         }

@@ -257,7 +257,7 @@ export class HostElection implements SharedSurroundings {
     if (this.#connection === undefined) {
       const timeoutMs = this.#timeoutMs;
       const client = this.link.client(timeoutMs, this.pausedUntilMs, () => this.doubt());
-      this.#connection = new HostConnection(client, timeoutMs, this.pausedUntilMs);
+      this.#connection = new HostConnection(this, client, timeoutMs, this.pausedUntilMs);
     }
     return this.#connection;
   }

@@ -2,20 +2,20 @@ import type { CallOptions, ClientSession, RemoteClient } from "@d-engine/client"
 import {
   type Backend,
   BackendClient,
-  type KvWriteOutcome,
-  type WriteOptions,
+  backendOver,
+  PrimaryClient,
+  type Standby,
 } from "@d-engine/client/internal";
+import { isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import { acrossTakeover } from "./across-takeover.js";
 import { CallQueue } from "./call-queue.js";
 import { HostSession } from "./host-session.js";
 import { ProcessHolds } from "./process-holds.js";
 import { SlowCalls } from "./slow-calls.js";
+import { WriteQueue, type WriteRoute } from "./write-queue.js";
 
-type Finish<T> = (outcome: KvWriteOutcome) => T;
-
-/** Calls in flight to the host. The limit for writes fits in a session's window. */
-const inFlightMax = { writes: 1_000, reads: 5_000 };
+const readsInFlightMax = 5_000;
 
 /**
  * A process's connection to the host, shared by all of its clients. As in the host itself, calls
@@ -27,12 +27,13 @@ export class HostConnection {
   readonly timeoutMs: number;
   readonly slowCalls: SlowCalls;
   readonly holds = new ProcessHolds();
+  readonly writes: WriteQueue;
   /** Called with each session that must end with this process. */
   onSession: ((session: ClientSession) => void) | undefined;
   readonly #pausedUntilMs: () => number;
-  readonly #writes: CallQueue;
   readonly #reads: CallQueue;
   readonly #session: HostSession;
+  readonly #sessionClient: PrimaryClient;
   #closed: Promise<void> | undefined;
 
   /**
@@ -40,6 +41,7 @@ export class HostConnection {
    * time at which a host was starting or busy.
    */
   constructor(
+    engine: WriteRoute,
     client: RemoteClient,
     timeoutMs = 5_000,
     pausedUntilMs = () => Number.NEGATIVE_INFINITY,
@@ -49,15 +51,39 @@ export class HostConnection {
     this.timeoutMs = timeoutMs;
     this.slowCalls = new SlowCalls(nodeClock, timeoutMs);
     this.#pausedUntilMs = pausedUntilMs;
-    this.#writes = new CallQueue(inFlightMax.writes, timeoutMs, pausedUntilMs);
-    this.#reads = new CallQueue(inFlightMax.reads, timeoutMs, pausedUntilMs);
+    this.#reads = new CallQueue(readsInFlightMax, timeoutMs, pausedUntilMs);
+    this.#sessionClient = new PrimaryClient({
+      ...backendOver(client),
+      write: (command, finish, options) => {
+        const viaSocket = () => this.backend.write(command, finish, options);
+        const direct = engine.hosted?.carry(command, options);
+        if (direct === undefined) return viaSocket();
+        return direct.then(finish, (error: unknown) => {
+          if (isEngineError(error, "CLOSED") && error.outcome === "rejected") return viaSocket();
+          throw error;
+        });
+      },
+    });
     this.#session = new HostSession({
-      client,
+      client: this.#sessionClient,
       clock: nodeClock,
-      pausedMs: () => client.standby?.pausedMs ?? 0,
+      isHost: () => engine.hosted !== undefined,
       acrossTakeover: (open) => acrossTakeover(open, undefined, pausedUntilMs, this.slowCalls),
       onLasting: (session) => this.onSession?.(session),
     });
+    this.writes = new WriteQueue({
+      clock: nodeClock,
+      engine,
+      socket: this.backend,
+      session: this.#session,
+      timeoutMs,
+      pausedUntilMs,
+      caller: this.slowCalls,
+    });
+  }
+
+  set standby(standby: Standby | undefined) {
+    this.client.standby = this.#sessionClient.standby = standby;
   }
 
   read<T, Options extends CallOptions>(
@@ -67,25 +93,6 @@ export class HostConnection {
     const send = (rest: Options | undefined) =>
       acrossTakeover(() => call(rest), options, this.#pausedUntilMs, this.slowCalls);
     return this.#reads.run(send, 0, options);
-  }
-
-  /**
-   * With `exactlyOnce`, sends a write in a session, so that it is applied once even if the host
-   * changes. Otherwise, or if it is repeatable, its outcome may be unknown if the host exits.
-   */
-  write<T>(
-    command: Uint8Array,
-    finish: Finish<T>,
-    options: WriteOptions | undefined,
-    exactlyOnce: boolean,
-  ): Promise<T> {
-    const send = (rest: WriteOptions | undefined): Promise<T> => {
-      if (exactlyOnce && (!options?.isRepeatable || this.#session.hasDelayedWrites))
-        return this.#session.write(command, finish, rest);
-      const write = () => this.backend.write(command, finish, rest);
-      return acrossTakeover(write, options, this.#pausedUntilMs, this.slowCalls);
-    };
-    return this.#writes.run(send, command.length, options);
   }
 
   /** Waits for calls in flight and closes the connection. Never rejects. */
@@ -99,6 +106,7 @@ export class HostConnection {
     this.#session.revoke();
     this.slowCalls.reset();
     this.holds.close();
+    this.#sessionClient.endLeases();
     const closed = this.client.close();
     this.client.retryNow();
     return closed;

@@ -1,11 +1,13 @@
-import { type CallOptions, type ClientSession, SESSION_DEFAULTS } from "@d-engine/client";
+import { type ClientSession, SESSION_DEFAULTS } from "@d-engine/client";
 import {
   type AbstractKvClient,
   type KvWriteOutcome,
   LazySession,
   notSent,
+  probe,
 } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
+import type { SessionMark } from "@d-engine/codec";
+import type { Clock, EngineError } from "@d-engine/core";
 
 /*
  * A process's first session closes right after its writes, so that a script leaves nothing behind.
@@ -14,8 +16,9 @@ import type { Clock } from "@d-engine/core";
  */
 const firstSession: Lifetime = { ttlMs: SESSION_DEFAULTS.ttlMs, idleMs: 1_000 };
 const laterSession: Lifetime = { ttlMs: 60 * 60_000, idleMs: 5 * 60_000 };
-/** How long a write is retried by default. */
-const writeTimeoutMs = SESSION_DEFAULTS.ttlMs;
+/** A host cannot end its session once it has closed, so that session expires soon. */
+const hostsSession: Lifetime = { ttlMs: SESSION_DEFAULTS.ttlMs, idleMs: 20_000 };
+const openTimeoutMs = SESSION_DEFAULTS.ttlMs;
 /** How long a closing engine tries to end an idle session. The host may be closing too. */
 const revokeTimeoutMs = 250;
 
@@ -28,20 +31,19 @@ interface Lifetime {
 export interface HostSessionSetup {
   readonly client: AbstractKvClient;
   readonly clock: Clock;
-  /** The total time for which hosts were starting or busy. */
-  readonly pausedMs: () => number;
-  /** Repeats `open` if it timed out during such a pause. */
+  readonly isHost: () => boolean;
+  /** Repeats `open` if it timed out while a host was starting or busy. */
   readonly acrossTakeover: (open: () => Promise<ClientSession>) => Promise<ClientSession>;
   /** Called with each session that stays open while idle. */
   readonly onLasting: (session: ClientSession) => void;
 }
 
-/** The exactly-once session of a guest's writes. It is opened on demand and closed when idle. */
+/** The exactly-once session of a process's writes. It is opened on demand and closed when idle. */
 export class HostSession {
   readonly #setup: HostSessionSetup;
   readonly #session: LazySession;
   #lifetime = firstSession;
-  #delayed = 0;
+  #hasBeenIdle = false;
 
   constructor(setup: HostSessionSetup) {
     this.#setup = setup;
@@ -50,31 +52,36 @@ export class HostSession {
       open: () => this.#open(),
       idleMs: () => this.#lifetime.idleMs,
       onIdle: () => {
-        this.#lifetime = laterSession;
+        this.#hasBeenIdle = true;
       },
     });
   }
 
-  write<T>(
-    command: Uint8Array,
-    finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
-  ): Promise<T> {
-    const write = (session: ClientSession) =>
-      session.write(command, finish, this.#boundsOf(options));
-    if (this.#session.isReady) return this.#session.use(write, options);
-    this.#delayed += 1;
-    return this.#session.use(write, options).finally(() => {
-      this.#delayed -= 1;
-    });
+  /** See `LazySession.acquire`. */
+  acquire(): ClientSession | undefined {
+    return this.#session.acquire();
   }
 
-  /** Whether a write may still be waiting for the session, so that one outside it could overtake. */
-  get hasDelayedWrites(): boolean {
-    return this.#delayed > 0;
+  release(): void {
+    this.#session.release();
   }
 
-  /** Waits for writes in flight and ends the session. Never rejects. */
+  /** Resolves once a session is open. */
+  open(): Promise<void> {
+    return this.#session.use(async () => undefined);
+  }
+
+  /** See `probe`. */
+  probe(
+    mark: SessionMark,
+    failure: EngineError,
+    deadlineMs: () => number,
+  ): Promise<KvWriteOutcome | undefined> {
+    const { client, clock } = this.#setup;
+    return probe(client, mark, { clock, failure, deadlineMs });
+  }
+
+  /** Ends the session. Never rejects. */
   close(): Promise<void> {
     return this.#session.close();
   }
@@ -83,27 +90,17 @@ export class HostSession {
   revoke(): void {
     this.#session.stop();
     const session = this.#session.idle;
-    if (session === undefined || this.#lifetime === firstSession) return;
+    if (session === undefined || this.#lifetime !== laterSession) return;
     const revoke = { kind: "leaseRevoke", id: session.id } as const;
     // If this fails, the session simply expires.
     this.#setup.client.execute(revoke, { timeoutMs: revokeTimeoutMs }).catch(() => undefined);
   }
 
-  #boundsOf(options: CallOptions | undefined): CallOptions & { extraMs?: () => number } {
-    if (options?.timeoutMs !== undefined) return options;
-    const { pausedMs } = this.#setup;
-    const beforeMs = pausedMs();
-    const extraMs = (): number => pausedMs() - beforeMs;
-    const signal = options?.signal;
-    return signal
-      ? { timeoutMs: writeTimeoutMs, extraMs, signal }
-      : { timeoutMs: writeTimeoutMs, extraMs };
-  }
-
   async #open(): Promise<ClientSession> {
-    const { client, acrossTakeover, onLasting } = this.#setup;
+    const { client, acrossTakeover, isHost, onLasting } = this.#setup;
+    this.#lifetime = isHost() ? hostsSession : this.#hasBeenIdle ? laterSession : firstSession;
     const { ttlMs } = this.#lifetime;
-    const open = () => client.openSession({ ttlMs, timeoutMs: writeTimeoutMs }).catch(notSent);
+    const open = () => client.openSession({ ttlMs, timeoutMs: openTimeoutMs }).catch(notSent);
     const session = await acrossTakeover(open);
     // A write that is in flight when a handler blocks must still get its result.
     session.outlastBlocks();

@@ -55,6 +55,8 @@ export interface SharedSurroundings {
   responded?(): Promise<void> | undefined;
 }
 
+const inOrder: WriteOptions = { keepsOrder: true };
+
 /**
  * Calls the engine's own backend while this process is the host. Otherwise it calls the host
  * process, and fails over to the next host if that one exits.
@@ -86,13 +88,29 @@ export class SharedBackend implements Backend {
     finish: (outcome: KvWriteOutcome) => T,
     options: WriteOptions | undefined,
   ): Promise<T> {
-    return this.#route(
-      (host) => host.write(command, finish, options),
-      () => this.#connection.write(command, finish, options, this.#engine.exactlyOnce),
+    this.checkOpen();
+    this.calls.enter();
+    const { writes } = this.#connection;
+    const { hosted } = this.#engine;
+    const order = hosted === undefined || options?.needsSession ? 0 : writes.beginDirect(hosted);
+    if (hosted === undefined || order === 0)
+      return this.#awaitHost(writes.add(command, finish, options));
+    const bounds = options === undefined ? inOrder : { ...options, keepsOrder: true };
+    return attempted(() => BackendClient.backendOf(hosted).write(command, finish, bounds)).then(
+      (result) => {
+        writes.endDirect(order, true);
+        return this.#onResult(result);
+      },
+      (error: unknown) => {
+        if (this.#hasLeft(error))
+          return this.#awaitHost(writes.takeBack(order, command, finish, options, error));
+        writes.endDirect(order, !isEngineError(error) || error.outcome === "unknown");
+        return this.#onError(error);
+      },
     );
   }
 
-  /** Like `write`, but a guest bypasses the shared session and its queue. */
+  /** Like `write`, but outside the order of the program's writes and their session. */
   writeDirectly<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
@@ -199,13 +217,22 @@ export class SharedBackend implements Backend {
     this.checkOpen();
     this.calls.enter();
     const { hosted } = this.#engine;
-    if (hosted === undefined) return this.#callHost(elsewhere, mayBeHeld);
-    return attempted(() => here(BackendClient.backendOf(hosted))).then(this.#onResult, (error) => {
-      const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
-      if (isLeft && !this.#engine.isClosed) return this.#callHost(elsewhere, mayBeHeld);
-      this.calls.leave();
-      throw isEngineError(error) ? restacked(this.#explain(error)) : error;
-    });
+    if (hosted === undefined) return this.#awaitHost(attempted(elsewhere), mayBeHeld);
+    return attempted(() => here(BackendClient.backendOf(hosted))).then(this.#onResult, (error) =>
+      this.#hasLeft(error)
+        ? this.#awaitHost(attempted(elsewhere), mayBeHeld)
+        : this.#onError(error),
+    );
+  }
+
+  /** Whether the local engine has refused a call because another process is to host. */
+  #hasLeft(error: unknown): error is EngineError {
+    return isEngineError(error, "CLOSED") && error.outcome === "rejected" && !this.#engine.isClosed;
+  }
+
+  #onError(error: unknown): never {
+    this.calls.leave();
+    throw isEngineError(error) ? restacked(this.#explain(error)) : error;
   }
 
   readonly #onResult = <T>(result: T): T => {
@@ -213,11 +240,11 @@ export class SharedBackend implements Backend {
     return result;
   };
 
-  /** Ends the call that `#route` has counted. */
-  #callHost<T>(elsewhere: () => Promise<T>, mayBeHeld: boolean): Promise<T> {
+  /** Ends a call that `calls` has counted. */
+  #awaitHost<T>(response: Promise<T>, mayBeHeld = false): Promise<T> {
     const { slowCalls } = this.#connection;
     const group = mayBeHeld ? undefined : slowCalls.enter(this.#doubt);
-    return attempted(elsewhere).then(
+    return response.then(
       (result) => {
         if (group !== undefined) slowCalls.leave(group);
         const named = this.#engine.responded?.();

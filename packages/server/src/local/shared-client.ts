@@ -33,14 +33,14 @@ export class SharedClient extends PrimaryClient {
     onClosed: () => void = () => undefined,
     explain: (error: EngineError) => EngineError = (error) => error,
   ) {
-    const connection = guest instanceof HostConnection ? guest : new HostConnection(guest);
+    const connection = guest instanceof HostConnection ? guest : new HostConnection(engine, guest);
     const backend = new SharedBackend(engine, connection, explain);
     super(backend);
     this.#engine = engine;
     this.#backend = backend;
     // A host forwards its writes to the leader of its cluster without a session.
     this.writesExactlyOnce = engine.exactlyOnce && engine.listens !== true;
-    this.standby = connection.client.standby = engine.standby;
+    this.standby = connection.standby = engine.standby;
     connection.onSession ??= sessionHolder(engine);
     this.#release = async () => {
       if (connection !== guest) await backend.calls.during(connection.close());

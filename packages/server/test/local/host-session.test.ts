@@ -1,11 +1,14 @@
+import { backendOver } from "@d-engine/client/internal";
 import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
 import { HostSession } from "../../src/local/host-session.js";
+import { WriteQueue } from "../../src/local/write-queue.js";
 
 let bed: StoreBed;
 let client: BedClient;
 let session: HostSession;
+let writes: WriteQueue;
 let lasting: number[];
 
 beforeEach(() => {
@@ -15,16 +18,25 @@ beforeEach(() => {
   session = new HostSession({
     client,
     clock: client.clock,
-    pausedMs: () => 0,
+    isHost: () => false,
     acrossTakeover: (open) => open(),
     onLasting: ({ id }) => lasting.push(id),
+  });
+  writes = new WriteQueue({
+    clock: client.clock,
+    engine: { hosted: undefined, isClosed: false, exactlyOnce: true },
+    socket: backendOver(client),
+    session,
+    timeoutMs: 5_000,
+    pausedUntilMs: () => Number.NEGATIVE_INFINITY,
+    caller: { blocks: 0 },
   });
 });
 
 /** Puts a key and lets three seconds pass. */
 async function put() {
   const command = encodePut(new Slab(), Buffer.from("key"), Buffer.from("value"));
-  const outcome = follow(session.write(command, (result) => result, undefined));
+  const outcome = follow(writes.add(command, (result) => result, undefined));
   await bed.clock.advance(3_000);
   expect(outcome.value).toMatchObject({ succeeded: true });
 }

@@ -14,6 +14,8 @@ export interface KvOutcome {
 export interface KvWriteOutcome extends KvOutcome {
   /** Whether the key of a single-key write existed before. */
   readonly existed: boolean;
+  /** The encoded size of `detail`, if it came over a connection. */
+  readonly detailBytes?: number;
 }
 
 /** Hints from a recipe to the backend about a write. A backend may ignore any of it. @internal */
@@ -28,6 +30,14 @@ export interface WriteOptions extends CallOptions {
   readonly onOrdered?: () => void;
   /** For `carry`: the node may hold the write for long, so a late response is not a sign of trouble. */
   readonly mayBeHeld?: boolean;
+  /** A shared engine applies the write exactly once, whatever its role and settings. */
+  readonly needsSession?: true;
+  /** The node lets the write pass no earlier one of the same caller that has this option. */
+  readonly keepsOrder?: boolean;
+  /** A remote client makes one attempt, because the caller retries its writes in order. */
+  readonly sendsOnce?: boolean;
+  /** `timeoutMs` is what is left of a default timeout, which a pause may still extend. */
+  readonly isDefaultTimeout?: boolean;
 }
 
 /** The low-level command and query interface that the typed operations are built on. @internal */

@@ -102,16 +102,16 @@ export class ClientSession extends BackendClient implements EngineClient {
     this.#keeper.outlastBlocks();
   }
 
-  /** Whether a write would be sent at once. @internal */
-  get hasRoom(): boolean {
-    return this.#window.hasRoom;
+  /** Ends a session that the store has reported as missing. @internal */
+  expire(cause: EngineError): void {
+    this.#keeper.end(sessionExpired(this.id, cause));
   }
 
   /** @internal */
   override async write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions & Pick<RepeatOptions, "extraMs"> = {},
+    options: CallOptions = {},
   ): Promise<T> {
     this.#checkWritable();
     const { signal } = options;
@@ -121,7 +121,7 @@ export class ClientSession extends BackendClient implements EngineClient {
     const startMs = clock.nowMs();
     const deadlineMs = startMs + timeoutMs;
     const isDefault = options.timeoutMs === undefined;
-    const extraMs = options.extraMs ?? (isDefault ? pausesFromNow(this.standby) : undefined);
+    const extraMs = isDefault ? pausesFromNow(this.standby) : undefined;
     let sequence = this.#window.take();
     try {
       const leftMs = sequence === undefined ? undefined : timeoutMs;
@@ -220,8 +220,7 @@ export class ClientSession extends BackendClient implements EngineClient {
         const sent = refusal === undefined ? command : encodeKvWrite(this.slab, PROBE);
         return await this.#attempt(sent, sequence, timeoutMs, ended.signal);
       } catch (error) {
-        if (isEngineError(error, "SESSION_EXPIRED"))
-          this.#keeper.end(sessionExpired(this.id, error));
+        if (isEngineError(error, "SESSION_EXPIRED")) this.expire(error);
         isInDoubt ||= isEngineError(error) && error.outcome === "unknown";
         if (!isInDoubt || refusal !== undefined || !isRefusedForContent(error)) throw error;
         refusal = error;

@@ -38,9 +38,15 @@ export class LazySession {
     return this.#users === 0 ? this.#open : undefined;
   }
 
-  /** Whether a write would be sent at once. */
-  get isReady(): boolean {
-    return this.#open?.hasRoom === true;
+  /** Returns the session if it is open. It then stays open until the matching `release`. */
+  acquire(): ClientSession | undefined {
+    if (this.#open !== undefined) this.#users += 1;
+    return this.#open;
+  }
+
+  release(): void {
+    this.#users -= 1;
+    if (this.#users === 0) this.#becameIdle();
   }
 
   /**
@@ -61,8 +67,7 @@ export class LazySession {
         }
       }
     } finally {
-      this.#users -= 1;
-      if (this.#users === 0) this.#becameIdle();
+      this.release();
     }
   }
 

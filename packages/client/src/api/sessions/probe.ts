@@ -1,7 +1,9 @@
-import type { TxnCommand } from "@d-engine/codec";
-import { type EngineError, isEngineError } from "@d-engine/core";
-import type { KvOutcome } from "../kv/kv-port.js";
+import { encodeKvWrite, type SessionMark, type TxnCommand, withSession } from "@d-engine/codec";
+import { type Clock, type EngineError, isEngineError } from "@d-engine/core";
+import { commandSlab } from "../kv/encoding-client.js";
+import type { KvOutcome, KvWriteOutcome, WritePort } from "../kv/kv-port.js";
 import { isFull } from "../retry.js";
+import { repeat } from "./repeat.js";
 
 /*
  * A leader checks a write before it looks at its session. So if a resent write is refused, an earlier
@@ -25,4 +27,32 @@ export function isRefusedForContent(error: unknown): error is EngineError {
 export function isOutcomeOfProbe({ detail }: KvOutcome): boolean {
   const [only, other] = detail?.kind === "txn" ? detail.results : [];
   return only?.kind === "txn" && only.results.length === 0 && other === undefined;
+}
+
+export interface ProbeOptions {
+  readonly clock: Clock;
+  /** The error that has left the outcome unknown. */
+  readonly failure: EngineError;
+  /** Returns the deadline, which may move. */
+  readonly deadlineMs: () => number;
+}
+
+/**
+ * Resolves to the outcome of the write that was sent under `mark`, or to `undefined` if that write will
+ * never be applied. Rejects with the write's own refusal, or with the outcome `unknown`.
+ * @internal
+ */
+export async function probe(
+  port: WritePort,
+  mark: SessionMark,
+  { clock, failure, deadlineMs }: ProbeOptions,
+): Promise<KvWriteOutcome | undefined> {
+  const command = withSession(commandSlab, encodeKvWrite(commandSlab, PROBE), mark);
+  const firstMs = deadlineMs();
+  const outcome = await repeat(
+    (timeoutMs, count) =>
+      count === 0 ? Promise.reject(failure) : port.carry(command, { timeoutMs }),
+    { clock, deadlineMs: firstMs, extraMs: () => deadlineMs() - firstMs, signal: undefined },
+  );
+  return isOutcomeOfProbe(outcome) ? undefined : outcome;
 }
