@@ -56,7 +56,13 @@ export { BackendClient } from "./api/kv/backend-client.js";
 export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client.js";
 export { dequeue, type Enqueued, enqueue } from "./api/kv/enqueue.js";
 export { type Exchange, type Exchanged, exchange } from "./api/kv/exchange.js";
-export type { KvOutcome, KvWriteOutcome, WriteOptions } from "./api/kv/kv-port.js";
+export type {
+  KvOutcome,
+  KvWriteOutcome,
+  ReservedWrite,
+  WriteOptions,
+  WriteOrder,
+} from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";
 export type { RangeShape } from "./api/kv/range.js";

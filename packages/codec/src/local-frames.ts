@@ -11,6 +11,8 @@ import { CodecError } from "./codec-error.js";
  * | Kind    | From  | Number          | Flags                  | Payload                         |
  * | ------- | ----- | --------------- | ---------------------- | ------------------------------- |
  * | write   | guest | timeout in ms   | 1: wants `ordered`     | `WriteCommand`                  |
+ * |         |       |                 | 2: keeps order         |                                 |
+ * |         |       |                 | 4: default timeout     |                                 |
  * | get     | guest | timeout in ms   | read policy + 1, or 0  | key                             |
  * | query   | guest | timeout in ms   | read policy + 1, or 0  | `Query`                         |
  * | cancel  | guest |                 |                        |                                 |
@@ -23,6 +25,8 @@ import { CodecError } from "./codec-error.js";
  *
  * Every call gets one result or failure, even after a cancel. A get's result has `existed` if the key
  * does. A ping is answered with a hello. A goodbye says that no unanswered call had any effect.
+ * A write that keeps order passes no earlier one that does. A default timeout starts over after the host
+ * was blocked. Hosts up to 0.5.0 ignore both flags.
  */
 
 /** Its first byte starts neither HTTP/2 nor HTTP/1.1, and it is as long as the preface of HTTP/2. */
@@ -43,7 +47,13 @@ export const LOCAL_FRAME = {
   goodbye: 133,
 } as const;
 
-export const LOCAL_FLAG = { wantsOrdered: 1, succeeded: 1, existed: 2 } as const;
+export const LOCAL_FLAG = {
+  wantsOrdered: 1,
+  keepsOrder: 2,
+  defaultTimeout: 4,
+  succeeded: 1,
+  existed: 2,
+} as const;
 
 const headerBytes = 18;
 const bufferBytes = 64 * 1024;

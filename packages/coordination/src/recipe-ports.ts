@@ -30,6 +30,7 @@ export function internalsOf(
     | "onClose"
     | "standby"
     | "writesExactlyOnce"
+    | "writeOrder"
   >
 > {
   return client as Partial<AbstractKvClient>;

@@ -224,6 +224,22 @@ export const nodeMutations = [
     tests: ["packages/node/src/kv-node/expiry-gate.test.ts"],
   },
   {
+    name: "lane-passes-held-write",
+    breaks: "a process's later writes wait behind one that is held for expired keys",
+    file: "packages/node/src/kv-node/expiry-gate.ts",
+    find: "onHeld?.(released);",
+    replace: "void onHeld;",
+    tests: ["packages/node/src/kv-node/expiry-gate.test.ts"],
+  },
+  {
+    name: "full-log-reorders-lane",
+    breaks: "writes that a full log has refused keep their places",
+    file: "packages/node/src/clients/backpressure-queue.ts",
+    find: "this.#isUnsorted = counted > 0;",
+    replace: "",
+    tests: ["packages/node/src/clients/backpressure-queue.test.ts"],
+  },
+  {
     name: "deferred-without-full-ttl",
     breaks: "a renewal is deferred only if a crash leaves its lease the full TTL",
     file: "packages/node/src/kv-node/deferred-renewals.ts",

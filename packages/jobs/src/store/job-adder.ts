@@ -1,8 +1,10 @@
-import { runningOn } from "@d-engine/coordination/internal";
+import { exchange } from "@d-engine/client/internal";
+import { internalsOf, runningOn } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
 import { addJobs, checkRoom } from "./add-jobs.js";
 import type { Basis } from "./draft.js";
+import { type AddCall, OrderedAdds } from "./ordered-adds.js";
 import { PlainAdds } from "./plain-adds.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { QueueStore } from "./queue-store.js";
@@ -15,38 +17,41 @@ const dedupedMax = 32;
 /** Maximum number of calls that wait for their turn. */
 const pendingMax = 100_000;
 
-interface Call {
-  readonly jobs: readonly PreparedJob[];
-  readonly resolve: (results: AddResult[]) => void;
-  readonly reject: (error: unknown) => void;
-}
-
 /** Adds jobs in the order of the calls. Calls that arrive during a write share the next one. */
 export class JobAdder {
   readonly #store: QueueStore;
   readonly #plain: PlainAdds;
-  #pending: Call[] = [];
+  /** Set if the client's writes keep their order. */
+  readonly #ordered: OrderedAdds | undefined;
+  #pending: AddCall[] = [];
   #calls = 0;
 
   constructor(store: QueueStore) {
     this.#store = store;
     this.#plain = new PlainAdds(store);
+    const owner = internalsOf(store.client).leaseOwner ?? store.client;
+    const order = internalsOf(owner).writeOrder;
+    this.#ordered =
+      order && new OrderedAdds(store.client, order, this.#plain, (calls) => this.#commit(calls));
   }
 
   async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
-    if (this.#calls >= pendingMax) {
+    const ordered = this.#ordered;
+    if (this.#calls + (ordered?.calls ?? 0) >= pendingMax) {
       const message = `${pendingMax} adds to this queue are in flight; await some first, or use addMany`;
       throw new EngineError("RATE_LIMITED", message);
     }
     return await new Promise((resolve, reject) => {
-      this.#pending.push({ jobs, resolve, reject });
+      const call = { jobs, resolve, reject };
+      if (this.#calls === 0 && ordered?.add(call)) return;
+      this.#pending.push(call);
       if (++this.#calls === 1) void runningOn(this.#store.client, () => this.#drain());
     });
   }
 
   async #drain(): Promise<void> {
-    // Let the rest of a synchronous burst of calls join.
-    await undefined;
+    // This also lets the rest of a synchronous burst of calls join.
+    await this.#ordered?.ended;
     while (this.#pending.length > 0) {
       const calls = this.#pending;
       this.#pending = [];
@@ -56,7 +61,7 @@ export class JobAdder {
     }
   }
 
-  async #commit(calls: readonly Call[]): Promise<void> {
+  async #commit(calls: readonly AddCall[]): Promise<void> {
     const jobs = calls.flatMap((call) => call.jobs);
     try {
       const results = await (calls.length === 1 ? this.#writeInParts(jobs) : this.#write(jobs));
@@ -88,7 +93,13 @@ export class JobAdder {
 
   async #write(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
     const plain = this.#plain;
-    const added = plain.takes(jobs) ? await plain.add(jobs) : undefined;
+    const { session } = this.#store;
+    const added =
+      plain.known !== undefined && plain.fits(jobs)
+        ? await plain.add(jobs, plain.known, (command) =>
+            session.use((client) => exchange(client, command)),
+          )
+        : undefined;
     return (
       added ??
       (await this.#store.change(async (change) => {

@@ -7,10 +7,11 @@ const outageMsMax = 60_000;
 /** Repeats a read while the store is unavailable, as during a slow takeover. */
 export async function outlastOutage<T>(
   clock: Clock,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
   read: () => Promise<T>,
+  waitMsMax = outageMsMax,
 ): Promise<T> {
-  const [backoff, endMs] = [retryBackoff(clock), clock.nowMs() + outageMsMax];
+  const [backoff, endMs] = [retryBackoff(clock), clock.nowMs() + waitMsMax];
   for (;;) {
     try {
       return await read();

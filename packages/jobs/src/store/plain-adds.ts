@@ -1,15 +1,23 @@
-import { EXCHANGE_ENTRIES_MAX, type ExchangeWrite, exchange } from "@d-engine/client/internal";
+import {
+  EXCHANGE_ENTRIES_MAX,
+  type Exchange,
+  type Exchanged,
+  type ExchangeWrite,
+} from "@d-engine/client/internal";
 import type { AddResult } from "../api/job-types.js";
 import { atMost, ExchangeSupport, unchanged } from "../core/exchanges.js";
 import { STORE_REVISION, sortable } from "../core/sortable.js";
 import type { Basis } from "./draft.js";
+import { outlastOutage } from "./outlast-outage.js";
 import type { PreparedJob } from "./prepare-job.js";
 import { QueueChange } from "./queue-change.js";
 import { RELATIVE_KEYS } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 
 /** Larger batches gain little from saving the reads. */
-const bytesMax = 256 * 1024;
+export const PLAIN_BYTES_MAX = 256 * 1024;
+/** With the last attempt, this is about as long as a write is retried. */
+const learnMsMax = 25_000;
 
 /**
  * Adds jobs that have no id, group, delay or `dedupe` key in one round trip. A transaction must first read the
@@ -20,28 +28,45 @@ export class PlainAdds {
   known: Required<Basis> | undefined;
   readonly #store: QueueStore;
   readonly #support: ExchangeSupport;
+  #learning: Promise<Required<Basis>> | undefined;
 
   constructor(store: QueueStore) {
     this.#store = store;
     this.#support = new ExchangeSupport(store.client);
   }
 
-  takes(jobs: readonly PreparedJob[]): boolean {
-    if (this.known === undefined || jobs.length > EXCHANGE_ENTRIES_MAX) return false;
+  /** Whether one exchange can add `jobs`, given the settings. */
+  fits(jobs: readonly PreparedJob[]): boolean {
+    if (jobs.length > EXCHANGE_ENTRIES_MAX) return false;
     let bytes = 0;
     for (const { id, record } of jobs) {
       if ((id ?? record.group ?? record.runAt ?? record.dedupe) !== undefined) return false;
       bytes += record.bytes;
     }
-    return (
-      bytes <= bytesMax && jobs.length <= this.known.config.jobsMax && this.#support.isAvailable
-    );
+    return (jobs.length === 1 || bytes <= PLAIN_BYTES_MAX) && this.#support.isAvailable;
   }
 
-  /** Adds jobs that it `takes`. Resolves to `undefined` if it has added none, and a transaction must. */
-  async add(jobs: readonly PreparedJob[]): Promise<AddResult[] | undefined> {
-    const { keys, session } = this.#store;
-    const { config, configRevision } = this.known!;
+  /** Reads the settings into `known`. */
+  learn(): Promise<Required<Basis>> {
+    const read = () => new QueueChange(this.#store).basis();
+    this.#learning ??= outlastOutage(this.#store.clock, undefined, read, learnMsMax)
+      .then((basis) => (this.known = basis as Required<Basis>))
+      .finally(() => (this.#learning = undefined));
+    return this.#learning;
+  }
+
+  /**
+   * Adds jobs that it `fits`, if the queue has capacity for `capacity` jobs. Resolves to `undefined` if it
+   * has added none, and a transaction must.
+   */
+  async add(
+    jobs: readonly PreparedJob[],
+    { config, configRevision }: Required<Basis>,
+    send: (command: Exchange) => Promise<Exchanged>,
+    capacity = jobs.length,
+  ): Promise<AddResult[] | undefined> {
+    if (capacity > config.jobsMax) return undefined;
+    const { keys } = this.#store;
     const change = new QueueChange(this.#store, { config, revision: STORE_REVISION });
     const ids: string[] = [];
     for (const { record, json } of jobs) ids.push(change.addPlain(record, json));
@@ -61,12 +86,12 @@ export class PlainAdds {
       take: undefined,
       conditions: [
         unchanged(RELATIVE_KEYS.config, configRevision),
-        atMost(RELATIVE_KEYS.open, config.jobsMax - jobs.length),
+        atMost(RELATIVE_KEYS.open, config.jobsMax - capacity),
       ],
       changes: [{ conditions: [], writes, hasRevision: true }],
     } as const;
     try {
-      const { revision, detail } = await session.use((client) => exchange(client, command));
+      const { revision, detail } = await send(command);
       const order = sortable(revision - 1);
       if (detail.applied[0]) return ids.map((id) => ({ id: order + id.slice(1), added: true }));
     } catch (error) {

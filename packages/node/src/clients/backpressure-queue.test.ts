@@ -1,5 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
+import { put } from "../driver/testing/commands.js";
 import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
 import { BackpressureQueue, type BackpressureQueueSetup } from "./backpressure-queue.js";
 import { EmbeddedClient } from "./embedded-client.js";
@@ -144,6 +145,70 @@ describe("the call queue of a node at capacity", () => {
     note("last", queue.run(attempt, 1, undefined));
     await running.clock.advance(10);
     expect(ends).toEqual(["last"]);
+  });
+});
+
+describe("a call queue that keeps order", () => {
+  /** Each attempt waits until the test has the log take or refuse it. */
+  function heldAttempts(parts?: Partial<BackpressureQueueSetup>) {
+    let refused = 0;
+    const queue = createQueue({ appendFailureCount: () => refused, keepsOrder: true, ...parts });
+    const attempts = new Map<string, (isTaken: boolean) => void>();
+    const run = (name: string, bytes = 10_000) => {
+      const attempt = async () => {
+        const isTaken = await new Promise((resolve) => attempts.set(name, resolve));
+        attempts.delete(name);
+        if (isTaken) return;
+        refused += 1;
+        throw new EngineError("RATE_LIMITED", "uncommitted");
+      };
+      note(name, queue.run(attempt, bytes, undefined));
+    };
+    const end = async (name: string, isTaken: boolean) => {
+      attempts.get(name)!(isTaken);
+      await running.clock.advance(20);
+    };
+    return { queue, run, end, inFlight: () => [...attempts.keys()].join("") };
+  }
+
+  it("retries the calls that a full log has refused before newer ones", async () => {
+    const { run, end, inFlight } = heldAttempts();
+    run("a");
+    run("b");
+    await end("a", false);
+    run("c");
+    expect(inFlight()).toBe("b");
+    await end("b", false);
+    await running.clock.advance(100);
+    expect(inFlight()).toBe("abc");
+  });
+
+  it("rejects a refused call once the log has taken a later one, however small", async () => {
+    const { run, end, inFlight } = heldAttempts();
+    run("a");
+    run("b", 1);
+    await end("a", false);
+    await end("b", true);
+    await running.clock.advance(100);
+    expect([ends, inFlight()]).toEqual([["b", "a RATE_LIMITED"], ""]);
+  });
+
+  it("rejects a call that does not fit, instead of letting it pass", async () => {
+    const { queue, run, inFlight } = heldAttempts({ callsMax: 1 });
+    queue.pauseUntil(new Promise(() => undefined));
+    run("a");
+    run("b");
+    await running.clock.turn();
+    expect([ends, inFlight()]).toEqual([["b RATE_LIMITED"], ""]);
+  });
+
+  it("leaves free capacity to the client's other writes first", async () => {
+    const command = put("ordered", "");
+    for (let at = 0; at < 3_000; at += 1)
+      note("ordered", client.carry(command, { keepsOrder: true }));
+    note("renewal", client.put("k", "v"));
+    await running.clock.advanceUntil(() => ends.length === 3_001);
+    expect(ends.indexOf("renewal")).toBeLessThan(30);
   });
 });
 

@@ -1,4 +1,3 @@
-import type { CallOptions } from "@d-engine/client";
 import {
   type CancelSignal,
   type Clock,
@@ -8,6 +7,7 @@ import {
 } from "@d-engine/core";
 import { BLOCK_MS, restartsOf } from "../driver/block-watch.js";
 import { Fifo } from "../driver/fifo.js";
+import type { DeadlineOptions } from "../driver/request-options.js";
 import type { ProcessRef } from "./process-ref.js";
 
 export interface BackpressureQueueSetup {
@@ -27,9 +27,13 @@ export interface BackpressureQueueSetup {
   readonly pausedUntilMs?: (() => number) | undefined;
   /** Maximum delay between two checks for free capacity. */
   readonly retryAfterMs: number;
-  /** Limits on queued calls and their bytes. Further calls bypass the queue. */
+  /** Limits on queued calls and their bytes. Further calls bypass the queue, unless it keeps order. */
   readonly callsMax: number;
   readonly bytesMax: number;
+  /** Whether a call fails rather than pass an earlier one, or be retried after a later one. */
+  readonly keepsOrder?: boolean | undefined;
+  /** A queue whose calls get free capacity first. */
+  readonly ahead?: BackpressureQueue | undefined;
 }
 
 /** Limits for each of a client's two queues (reads and writes). */
@@ -44,6 +48,7 @@ const trackedBytesMin = 4 * 1024;
 const sampleEveryCalls = 1_024;
 
 interface Call {
+  readonly order: number;
   readonly bytes: number;
   deadlineMs: number;
   readonly hasOwnTimeout: boolean;
@@ -79,6 +84,14 @@ export class BackpressureQueue {
   #isOverloaded = false;
   /** True if the log is full. No call is admitted until the next poll. */
   #isBlocked = false;
+  #isPaused = false;
+  #lastOrder = 0;
+  /** The latest tracked call that has or may have taken effect. */
+  #passedOrder = 0;
+  /** The tracked calls in flight, if the queue keeps order. */
+  #inFlight = 0;
+  /** Set while calls that the log has refused stand behind later ones. */
+  #isUnsorted = false;
   #release: (() => void) | undefined;
   #emptyListeners: (() => void)[] = [];
 
@@ -91,26 +104,31 @@ export class BackpressureQueue {
   }
 
   /** Makes a call now, or as soon as the node has capacity. `bytes` is the size of the call. */
-  run<T, Options extends CallOptions>(
+  run<T, Options extends DeadlineOptions>(
     attempt: (options: Options | undefined) => Promise<T>,
     bytes: number,
     options: Options | undefined,
   ): Promise<T> {
-    const { rejectedCount } = this.#setup;
+    const { rejectedCount, keepsOrder } = this.#setup;
     const before = rejectedCount();
+    const isNext = !keepsOrder || (this.#open + this.#inFlight === 0 && !this.#isPaused);
     // Fast path: the load is low, and the node has never rejected a call.
-    if (before === 0 && bytes < trackedBytesMin && !this.#sampleLoad()) {
+    if (before === 0 && isNext && bytes < trackedBytesMin && !this.#sampleLoad()) {
       const answer = attempt(options);
       if (rejectedCount() === before || !this.#hasCapacity(bytes) || !hasValidOptions(options))
         return answer;
       answer.catch(() => undefined);
-    } else if (!this.#hasCapacity(bytes) || !hasValidOptions(options)) {
+    } else if (!hasValidOptions(options)) {
       return attempt(options);
+    } else if (!this.#hasCapacity(bytes)) {
+      if (isNext) return attempt(options);
+      return Promise.reject(this.#refusal(`${this.#open} earlier calls are waiting for the node`));
     }
     const deadlineMs = this.#setup.clock.nowMs() + (options?.timeoutMs ?? this.#setup.timeoutMs);
-    const isDefaultTimeout = options?.timeoutMs === undefined;
+    const isDefaultTimeout = options?.timeoutMs === undefined || options.isDefaultTimeout === true;
     return new Promise<T>((resolve, reject) => {
       const call: Call = {
+        order: ++this.#lastOrder,
         bytes,
         deadlineMs,
         hasOwnTimeout: !isDefaultTimeout,
@@ -120,10 +138,21 @@ export class BackpressureQueue {
         resolve: resolve as (value: unknown) => void,
         reject,
       };
-      if (this.#open === 0 && rejectedCount() === before && this.#begin(call)) return;
+      const mayBegin = this.#open === 0 && !this.#isPaused && rejectedCount() === before;
+      if (mayBegin && this.#begin(call)) return;
       if (this.#open === 0) this.#delayMs = initialDelayMs;
       this.#enqueue(call);
     });
+  }
+
+  /** Starts no call until `released` has settled. */
+  pauseUntil(released: Promise<unknown>): void {
+    const resume = (): void => {
+      this.#isPaused = false;
+      this.#scheduleAdmit();
+    };
+    this.#isPaused = true;
+    released.then(resume, resume);
   }
 
   emptied(): Promise<void> {
@@ -155,15 +184,23 @@ export class BackpressureQueue {
       answer.catch(() => undefined);
       return false;
     }
+    const counted = this.#setup.keepsOrder ? 1 : 0;
+    this.#inFlight += counted;
     answer.then(
       (value) => {
+        this.#inFlight -= counted;
+        this.#passedOrder = Math.max(this.#passedOrder, call.order);
         call.resolve(value);
         this.#scheduleAdmit();
       },
       (error: unknown) => {
+        this.#inFlight -= counted;
+        if (!isEngineError(error) || error.outcome === "unknown" || call.signal?.aborted)
+          this.#passedOrder = Math.max(this.#passedOrder, call.order);
         const isLogFull = isEngineError(error, "RATE_LIMITED") && appendFailureCount() !== refused;
         if (isLogFull && clock.nowMs() < call.deadlineMs && this.#hasCapacity(call.bytes)) {
           this.#isBlocked = true;
+          this.#isUnsorted = counted > 0;
           this.#enqueue(call);
           return;
         }
@@ -227,7 +264,7 @@ export class BackpressureQueue {
     for (const call of this.#calls) {
       if (call.restartsLeft === 0) continue;
       call.restartsLeft -= 1;
-      call.deadlineMs = deadlineMs;
+      call.deadlineMs = Math.max(call.deadlineMs, deadlineMs);
     }
   }
 
@@ -241,7 +278,7 @@ export class BackpressureQueue {
   }
 
   #expire(): void {
-    const { clock, retryAfterMs, timeoutMs, pausedUntilMs } = this.#setup;
+    const { clock, timeoutMs, pausedUntilMs } = this.#setup;
     const nowMs = clock.nowMs();
     if (this.#earliestMs > nowMs) return;
     const resumedMs = pausedUntilMs?.() ?? Number.NEGATIVE_INFINITY;
@@ -253,10 +290,25 @@ export class BackpressureQueue {
       if (call.deadlineMs <= nowMs) due.push(call);
       else this.#earliestMs = Math.min(this.#earliestMs, call.deadlineMs);
     }
-    const message = "the node was overloaded until the call's deadline; the call had no effect";
     // Share one error object, since many calls can expire at once.
-    const error = new EngineError("RATE_LIMITED", message, { retryAfterMs });
+    const error = this.#refusal("the node was overloaded until the call's deadline");
     for (const call of due) if (this.#remove(call)) call.reject(error);
+  }
+
+  #refusal(why: string): EngineError {
+    const { retryAfterMs } = this.#setup;
+    return new EngineError("RATE_LIMITED", `${why}; the call had no effect`, { retryAfterMs });
+  }
+
+  /** Puts the calls that the log has refused back in their places, unless a later one has passed. */
+  #restoreOrder(): void {
+    const calls = [...this.#calls].sort((a, b) => a.order - b.order);
+    this.#isUnsorted = false;
+    this.#calls.retain(() => false);
+    for (const call of calls) this.#calls.push(call);
+    const error = this.#refusal("the log was full, and has since taken a later write");
+    for (const call of calls)
+      if (call.order < this.#passedOrder && this.#remove(call)) call.reject(error);
   }
 
   /** Schedules admission after a call has finished, at most once per event-loop iteration. */
@@ -270,10 +322,16 @@ export class BackpressureQueue {
   }
 
   #admit(): void {
-    const nowMs = this.#setup.clock.nowMs();
+    const { clock, ahead } = this.#setup;
+    if (ahead !== undefined && ahead.#open > 0) ahead.#admit();
+    if (this.#isUnsorted) {
+      if (this.#inFlight > 0 || this.#isBlocked) return;
+      this.#restoreOrder();
+    }
+    const nowMs = clock.nowMs();
     for (let count = 0; count < sliceCalls; count += 1) {
       const call = this.#calls.peek();
-      if (call === undefined || this.#isBlocked) return;
+      if (call === undefined || this.#isBlocked || this.#isPaused) return;
       if (call.isOver) {
         this.#calls.shift();
         continue;
@@ -290,7 +348,7 @@ export class BackpressureQueue {
 /**
  * Returns false for an invalid timeout or an aborted signal. The call itself reports those errors.
  */
-function hasValidOptions(options: CallOptions | undefined): boolean {
+function hasValidOptions(options: DeadlineOptions | undefined): boolean {
   if (options?.signal?.aborted) return false;
   const timeoutMs = options?.timeoutMs;
   return timeoutMs === undefined || (timeoutMs > 0 && timeoutMs < Number.POSITIVE_INFINITY);

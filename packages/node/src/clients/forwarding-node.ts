@@ -19,6 +19,7 @@ import type {
 import type { NodeAuth } from "../kv-node/node-auth.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { LeaderLink } from "./leader-link.js";
+import { WriteLane } from "./write-lane.js";
 
 /**
  * A `LocalNode` that forwards leader-only calls to the leader. It serves callers that cannot reach
@@ -27,6 +28,7 @@ import { LeaderLink } from "./leader-link.js";
 export class ForwardingNode implements LocalNode {
   readonly #node: KvNode;
   readonly #link: LeaderLink<EncodingClient>;
+  readonly #lanes = new WeakMap<object, WriteLane>();
 
   /**
    * `client` has the privileges of the embedding program, so only that program may call this node.
@@ -76,7 +78,12 @@ export class ForwardingNode implements LocalNode {
   }
 
   write(command: Uint8Array, options: WriteRequestOptions = {}): Promise<WriteOutcome> {
-    return this.#orForward(this.#node.write(command, options), options, async (client, bounds) => {
+    const { origin } = options;
+    const here =
+      origin === undefined
+        ? this.#node.write(command, options)
+        : (this.#lanes.get(origin) ?? this.#newLane(origin)).write(command, asIs, options);
+    return this.#orForward(here, options, async (client, bounds) => {
       // The leader may hold the write, so it must learn of a cancellation.
       const signal = bounds.signal ?? abortSignalOf(options.signal);
       return (await client.carry(command, {
@@ -114,6 +121,12 @@ export class ForwardingNode implements LocalNode {
     return this.#node.watch(spec, options);
   }
 
+  #newLane(origin: object): WriteLane {
+    const lane = new WriteLane(this.#node);
+    this.#lanes.set(origin, lane);
+    return lane;
+  }
+
   #orForward<T>(
     here: Promise<T>,
     options: DeadlineOptions & ReadRequestOptions,
@@ -127,6 +140,10 @@ export class ForwardingNode implements LocalNode {
       ...(consistency !== undefined && { consistency }),
     });
   }
+}
+
+function asIs(outcome: WriteOutcome): WriteOutcome {
+  return outcome;
 }
 
 /** `signal` must end with its call, because the listener stays. */

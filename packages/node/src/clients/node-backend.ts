@@ -22,6 +22,7 @@ import {
   spanOf,
   traced,
   type Values,
+  type WriteOptions,
 } from "@d-engine/client/internal";
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import type { Clock, NodeId } from "@d-engine/core";
@@ -29,11 +30,12 @@ import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv
 import type { Ranges } from "../kv-node/expiry-gate.js";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
-import { BackpressureQueue, QUEUE_LIMITS } from "./backpressure-queue.js";
+import { BackpressureQueue } from "./backpressure-queue.js";
 import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
 import type { Forwarded, LeaderLink } from "./leader-link.js";
 import { LongTasks } from "./long-tasks.js";
 import { ProcessRef } from "./process-ref.js";
+import { queueOf, WriteLane } from "./write-lane.js";
 
 type Value = Uint8Array | undefined;
 
@@ -53,27 +55,15 @@ export class NodeBackend implements Backend {
   readonly #watched: WatchedNode;
   readonly #writes: BackpressureQueue;
   readonly #reads: BackpressureQueue;
+  #lane: WriteLane | undefined;
 
   constructor(node: KvNode, link?: LeaderLink<EncodingClient>) {
     this.#node = node;
     this.#link = link;
     this.clock = node.driver.time.clock;
     this.#keepAlive = new ProcessRef(this.clock);
-    const { counters, options } = node.driver;
-    const crowdedBytes = options.pendingProposalBytesMax / 4;
-    const queue = {
-      clock: this.clock,
-      keepAlive: this.#keepAlive,
-      rejectedCount: () => counters.rateLimited + counters.logFull,
-      appendFailureCount: () => counters.proposalsRefused,
-      timeoutMs: options.requestTimeoutMs,
-      retryAfterMs: options.retryAfterMs,
-      ...QUEUE_LIMITS,
-    };
-    this.#writes = new BackpressureQueue({
-      ...queue,
-      isOverloaded: () => node.driver.metrics().pendingProposalBytes > crowdedBytes,
-    });
+    const queue = queueOf(node, this.#keepAlive);
+    this.#writes = new BackpressureQueue(queue);
     this.#reads = new BackpressureQueue({ ...queue, isOverloaded: () => false });
     this.#watched = {
       tasks: new LongTasks(this.clock),
@@ -85,21 +75,34 @@ export class NodeBackend implements Backend {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T> {
     const node = this.#node;
-    const attempt = (bounds: CallOptions | undefined): Promise<T> =>
-      node.writeWith(command, finish as (outcome: WriteOutcome) => T, bounds);
+    const finishHere = finish as (outcome: WriteOutcome) => T;
     if (this.#link === undefined || node.isOnlyMember)
-      return this.#writes.run(attempt, command.length, options);
+      return this.#writeHere(command, finishHere, options);
     // Validate before forwarding. Commands that need a timestamp are left to the leader.
     if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
     return this.#atLeader(
       this.#link,
-      () => this.#writes.run(attempt, command.length, options),
+      () => this.#writeHere(command, finishHere, options),
       (peers, rest) => peers.write(command, finish, rest),
       options,
     );
+  }
+
+  #writeHere<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteOptions | undefined,
+  ): Promise<T> {
+    if (options?.keepsOrder) {
+      this.#lane ??= new WriteLane(this.#node, this.#writes);
+      return this.#lane.write(command, finish, options);
+    }
+    const attempt = (bounds: CallOptions | undefined): Promise<T> =>
+      this.#node.writeWith(command, finish, bounds);
+    return this.#writes.run(attempt, command.length, options);
   }
 
   get(key: Bytes, options: ReadOptions | undefined): Promise<Value> {
@@ -183,7 +186,8 @@ export class NodeBackend implements Backend {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#link?.close(), this.#writes.emptied(), this.#reads.emptied()]);
+    const queues = [this.#writes, this.#reads, this.#lane];
+    await Promise.all([this.#link?.close(), ...queues.map((queue) => queue?.emptied())]);
     await this.#node.settled();
   }
 

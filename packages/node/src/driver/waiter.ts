@@ -56,7 +56,7 @@ export class Waiter<In> {
   restart(deadlineMs: number): void {
     if (this.restartsLeft === 0) return;
     this.restartsLeft -= 1;
-    this.deadlineMs = deadlineMs;
+    this.deadlineMs = Math.max(this.deadlineMs, deadlineMs);
   }
 
   complete(input: In): void {

@@ -3,7 +3,7 @@ import { prefixRange } from "@d-engine/kv";
 import { describe, expect, it, vi } from "vitest";
 import { EmbeddedClient } from "../clients/embedded-client.js";
 import { NodeBackend } from "../clients/node-backend.js";
-import { utf8 } from "../driver/testing/commands.js";
+import { put, utf8 } from "../driver/testing/commands.js";
 import { kv, putFor } from "../driver/testing/kv-commands.js";
 import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
 import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
@@ -133,6 +133,21 @@ describe("a write that waits for many expired keys", () => {
     expect(deleted()).toEqual({ kind: "resolved", value: 0 });
     expect([has("cache/new"), has("cache/many9")]).toEqual([true, true]);
     expect(await resolved(clock, client.getString("chained"))).toBe("2");
+  });
+
+  it("holds up the later writes that keep order with it, and no others", async () => {
+    const { clock, client, node, has } = await withBacklog("expiresAt");
+    const inOrder = (command: Uint8Array) => client.carry(command, { keepsOrder: true });
+    const span = { key: utf8("cache/"), rangeEnd: utf8("cache0") };
+    const deleted = follow(inOrder(kv({ kind: "deleteRange", ...span })));
+    const later = Array.from({ length: 2_000 }, (_, at) => inOrder(put(`later/${at}`, "")));
+    const other = new EmbeddedClient(node).carry(put("other", ""), { keepsOrder: true });
+    await resolved(clock, Promise.all([other, client.put("renewal", "")]));
+    expect([deleted().kind, has("later/0")]).toEqual(["pending", false]);
+
+    const revisions = (await resolved(clock, Promise.all(later))).map(({ revision }) => revision);
+    expect(deleted().kind).toBe("resolved");
+    expect(revisions).toEqual(revisions.toSorted((a, b) => a - b));
   });
 
   it("is not passed by a write that times out behind it", async () => {

@@ -18,6 +18,9 @@ export interface ExpiryGateSetup {
 /** Computed only if some key is overdue, which is rare. */
 export type Ranges = () => Iterable<KeyRange>;
 
+/** `released` settles once the held write has been proposed or refused. */
+export type OnHeld = (released: Promise<unknown>) => void;
+
 interface HeldWrite {
   readonly ranges: KeyRanges;
   /** Settles once the write has been proposed or refused. */
@@ -118,6 +121,7 @@ export class ExpiryGate {
     command: Uint8Array,
     options: WriteRequestOptions | undefined,
     propose: (rest: DeadlineOptions) => Promise<T>,
+    onHeld?: OnHeld,
   ): Promise<T> {
     const { store, driver } = this.#setup;
     if (this.#held.size >= waitingMax.writes || this.#heldBytes >= waitingMax.writeBytes)
@@ -141,6 +145,7 @@ export class ExpiryGate {
     this.#held.add(write);
     this.#heldBytes += command.length;
     driver.counters.expiryWaits += 1;
+    onHeld?.(released);
     return released.then(({ outcome }) => outcome);
   }
 

@@ -41,7 +41,7 @@ import { CallDeadline } from "./call-deadline.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { DeferredRenewals } from "./deferred-renewals.js";
 import { EarlyReleases } from "./early-releases.js";
-import { ExpiryGate, type Ranges } from "./expiry-gate.js";
+import { ExpiryGate, type OnHeld, type Ranges } from "./expiry-gate.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
 import { HistorySpan } from "./history-span.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
@@ -399,23 +399,28 @@ export class KvNode implements LocalNode {
     return this.#watches.metrics();
   }
 
-  /** Like `write`, but resolves with the result of `finish`, and rejects on a refusal. */
+  /**
+   * Like `write`, but resolves with the result of `finish`, and rejects on a refusal. Calls `onHeld`
+   * at once if the write must wait for expired keys.
+   */
   writeWith<T>(
     command: Uint8Array,
     finish: (outcome: WriteOutcome) => T,
     options?: WriteRequestOptions,
+    onHeld?: OnHeld,
   ): Promise<T> {
-    return this.#write(command, finish, options, this.#expiry.isActive);
+    return this.#write(command, finish, options, this.#expiry.isActive, onHeld);
   }
 
   #writeLater<T>(
     command: Uint8Array,
     finish: (outcome: WriteOutcome) => T,
     options: WriteRequestOptions | undefined,
+    onHeld: OnHeld | undefined,
   ): Promise<T> {
-    return this.#expiry.hold(command, options, (rest) =>
-      this.#write(command, finish, { ...options, ...rest }, false),
-    );
+    const propose = (rest: WriteRequestOptions): Promise<T> =>
+      this.#write(command, finish, { ...options, ...rest }, false);
+    return this.#expiry.hold(command, options, propose, onHeld);
   }
 
   #write<T>(
@@ -423,6 +428,7 @@ export class KvNode implements LocalNode {
     finish: (outcome: WriteOutcome) => T,
     options: WriteRequestOptions | undefined,
     checksExpiry: boolean,
+    onHeld?: OnHeld,
   ): Promise<T> {
     let proposal: ReturnType<KvIntake["admit"]>;
     try {
@@ -434,7 +440,7 @@ export class KvNode implements LocalNode {
         if (renewed !== undefined) return renewed.then(finish);
       } else if (this.deferred.isQuiet) this.deferred.end();
       if (checksExpiry && !this.#expiry.removeBefore(command))
-        return this.#writeLater(command, finish, options);
+        return this.#writeLater(command, finish, options, onHeld);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -109,6 +109,8 @@ export interface WriteRequestOptions extends DeadlineOptions {
   readonly waitMsMax?: number | undefined;
   /** See `WriteOptions.onOrdered`. @internal */
   readonly onOrdered?: (() => void) | undefined;
+  /** A `ForwardingNode` keeps the order of the writes that have the same origin. @internal */
+  readonly origin?: object | undefined;
   /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }

@@ -29,7 +29,7 @@ export class QueuedWrite {
   session: ClientSession | undefined;
   /** The number of the last attempt, or 0. */
   sequence = 0;
-  /** The size that counts against the queue's limits. */
+  /** The size that counts against the limit on waiting writes. */
   bytes = 0;
   /** Set if the last attempt was alone, and has therefore been retried until this time. */
   retriedUntilMs: number | undefined;
@@ -43,6 +43,8 @@ export class QueuedWrite {
   readonly order: number;
   /** Missing while the caller still prepares it. */
   command: Uint8Array | undefined;
+  /** Set if it began without a command. It then uses the session even in the host. */
+  readonly isReserved: boolean;
   readonly options: WriteOptions | undefined;
   readonly promise: Promise<unknown>;
   readonly #finish: Finish<unknown>;
@@ -59,6 +61,7 @@ export class QueuedWrite {
   ) {
     this.order = order;
     this.command = command;
+    this.isReserved = command === undefined;
     this.options = options;
     this.#finish = finish;
     this.promise = new Promise((resolve, reject) => {

@@ -18,11 +18,13 @@ import {
   briefCopy,
   type KvWriteOutcome,
   type MembershipStream,
+  type ReservedWrite,
   restacked,
   type Standby,
   type StreamOwner,
   type Values,
   type WriteOptions,
+  type WriteOrder,
 } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
@@ -61,7 +63,7 @@ const inOrder: WriteOptions = { keepsOrder: true };
  * Calls the engine's own backend while this process is the host. Otherwise it calls the host
  * process, and fails over to the next host if that one exits.
  */
-export class SharedBackend implements Backend {
+export class SharedBackend implements Backend, WriteOrder {
   readonly clock = nodeClock;
   /** Counts the calls in flight. */
   readonly calls: ProcessRef;
@@ -91,8 +93,9 @@ export class SharedBackend implements Backend {
     this.checkOpen();
     this.calls.enter();
     const { writes } = this.#connection;
+    if (writes.flushBatch !== undefined) writes.beforeNextWrite(undefined);
     const { hosted } = this.#engine;
-    const order = hosted === undefined || options?.needsSession ? 0 : writes.beginDirect(hosted);
+    const order = hosted === undefined ? 0 : writes.beginDirect(hosted);
     if (hosted === undefined || order === 0)
       return this.#awaitHost(writes.add(command, finish, options));
     const bounds = options === undefined ? inOrder : { ...options, keepsOrder: true };
@@ -108,6 +111,20 @@ export class SharedBackend implements Backend {
         return this.#onError(error);
       },
     );
+  }
+
+  beforeNextWrite(flush: (() => void) | undefined): void {
+    this.#connection.writes.beforeNextWrite(flush);
+  }
+
+  reserve(): ReservedWrite {
+    this.checkOpen();
+    const { carry, cancel } = this.#connection.writes.reserve();
+    const counted = (command: Uint8Array): Promise<KvWriteOutcome> => {
+      this.calls.enter();
+      return this.#awaitHost(carry(command));
+    };
+    return { carry: counted, cancel };
   }
 
   /** Like `write`, but outside the order of the program's writes and their session. */

@@ -37,7 +37,7 @@ export class SharedClient extends PrimaryClient {
     const backend = new SharedBackend(engine, connection, explain);
     super(backend);
     this.#engine = engine;
-    this.#backend = backend;
+    this.#backend = this.writeOrder = backend;
     // A host forwards its writes to the leader of its cluster without a session.
     this.writesExactlyOnce = engine.exactlyOnce && engine.listens !== true;
     this.standby = connection.standby = engine.standby;

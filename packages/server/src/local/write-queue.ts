@@ -7,6 +7,7 @@ import {
   isStoreFull,
   type KvWriteOutcome,
   RETRY_PAUSE_MAX_MS,
+  type ReservedWrite,
   retriesAfter,
   type WriteOptions,
   writeOutcome,
@@ -53,6 +54,8 @@ const retryAfterMs = 100;
  * passed, and sends the rest again. The first of them goes alone, and is retried until a host responds.
  */
 export class WriteQueue {
+  /** See `WriteOrder.beforeNextWrite`. */
+  flushBatch: (() => void) | undefined;
   readonly #setup: WriteQueueSetup;
   readonly #waiting = new WaitingWrites();
   /** Attempts by sequence number, from the earliest one that still matters. */
@@ -137,6 +140,35 @@ export class WriteQueue {
     }
   }
 
+  beforeNextWrite(flush: (() => void) | undefined): void {
+    const earlier = this.flushBatch;
+    if (earlier === flush) return;
+    this.flushBatch = undefined;
+    earlier?.();
+    this.flushBatch = flush;
+  }
+
+  /** See `WriteOrder.reserve`. Throws if the queue is full. */
+  reserve(): ReservedWrite {
+    const write = this.#newWrite(++this.#lastOrder, undefined, writeOutcome, undefined);
+    const outcome = write.promise as Promise<KvWriteOutcome>;
+    // `carry` reports an error that comes before it.
+    outcome.catch(() => undefined);
+    this.#enqueue(write);
+    return {
+      carry: (command) => {
+        write.command = command;
+        this.#advance();
+        return outcome;
+      },
+      cancel: () => {
+        if (write.command !== undefined) return;
+        write.reject(undefined);
+        this.#advance();
+      },
+    };
+  }
+
   #newWrite(
     order: number,
     command: Uint8Array | undefined,
@@ -145,7 +177,7 @@ export class WriteQueue {
   ): QueuedWrite {
     const { clock, engine, caller, timeoutMs } = this.#setup;
     const write = new QueuedWrite(order, command, finish, options);
-    write.needsSession = options?.needsSession ?? (engine.exactlyOnce && !options?.isRepeatable);
+    write.needsSession = command === undefined || (engine.exactlyOnce && !options?.isRepeatable);
     const defaultMs = write.needsSession ? SESSION_DEFAULTS.ttlMs : timeoutMs;
     const ownMs = options?.timeoutMs;
     write.timeoutMs = ownMs === undefined ? defaultMs : checkTimeout(ownMs);
@@ -174,7 +206,7 @@ export class WriteQueue {
   readonly #onAborted = (): void => {
     this.#waiting.abandoned();
     // The same signal may be about to abort the next write too.
-    queueMicrotask(() => this.#advance());
+    this.#setup.clock.defer(() => this.#advance());
   };
 
   /** Returns false if the write must wait. */
@@ -188,7 +220,7 @@ export class WriteQueue {
     if (this.#inFlight > 0 && (isAlone || host !== this.#target)) return false;
     // If a write outside the session were lost, an earlier one in it could not be sent again.
     const isInSession =
-      host === undefined ? write.needsSession || this.#sessionWrites > 0 : options?.needsSession;
+      host === undefined ? write.needsSession || this.#sessionWrites > 0 : write.isReserved;
     const isFull = this.#sent.length >= sentMax.writes || this.#sentBytes >= sentMax.bytes;
     if (isFull && (isInSession || host === undefined)) return false;
     const session = isInSession ? sessions.acquire() : undefined;
@@ -233,7 +265,7 @@ export class WriteQueue {
     write.session = session;
     write.sequence = ++this.#lastSequence;
     this.#sent.push(write);
-    this.#sentBytes += write.bytes;
+    this.#sentBytes += (write.command as Uint8Array).length;
     if (session !== undefined) this.#sessionWrites += 1;
     return (this.#sent.length === 1 ? write : (this.#sent.peek() as QueuedWrite)).sequence - 1;
   }
@@ -341,7 +373,7 @@ export class WriteQueue {
   #retire(): void {
     const write = this.#sent.shift() as QueuedWrite;
     if (write.state === "inDoubt") this.#giveUp(write);
-    this.#sentBytes -= write.bytes;
+    this.#sentBytes -= (write.command as Uint8Array).length;
     if (write.session === undefined) return;
     this.#sessionWrites -= 1;
     this.#setup.session.release();

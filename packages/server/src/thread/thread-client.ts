@@ -17,6 +17,7 @@ import {
   PrimaryClient,
   type StreamOwner,
   type Values,
+  type WriteOptions,
 } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type { NodeId } from "@d-engine/core";
@@ -48,7 +49,7 @@ class ThreadBackend implements Backend {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T> {
     return this.#call({ kind: "write", command }, options).then(finish);
   }
@@ -91,14 +92,15 @@ class ThreadBackend implements Backend {
     return this.#calls.released();
   }
 
-  /** Sends only the options that all calls have, and omits those of a put. */
+  /** Sends only the options that the node needs, and omits those of a put. */
   #call<Request extends ThreadRequest>(
     request: Request,
-    { timeoutMs, consistency, signal }: ReadOptions = {},
+    { timeoutMs, consistency, signal, keepsOrder }: ReadOptions & WriteOptions = {},
   ): Promise<ThreadResults[Request["kind"]]> {
     const options = {
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       ...(consistency === undefined ? {} : { consistency }),
+      ...(keepsOrder && { keepsOrder }),
       signal,
     };
     return this.#calls.during(this.#link.call(request, options));

@@ -55,6 +55,8 @@ export interface ThreadResults {
 export interface ThreadRequestOptions {
   readonly timeoutMs?: number;
   readonly consistency?: Consistency;
+  /** See `WriteOptions.keepsOrder`. */
+  readonly keepsOrder?: boolean;
 }
 
 export type CallerMessage =

@@ -47,6 +47,11 @@ function stubNode() {
   return { node: { write, read } as unknown as LocalNode, written, held, counts };
 }
 
+function inOrder(transport: FrameTransport, text: string, options: TransportCallOptions) {
+  const request = { kind: "write", command: Buffer.from(text), keepsOrder: true } as const;
+  return transport.call<"write">("", request, options);
+}
+
 async function hostAndGuest() {
   const folder = mkdtempSync(join(tmpdir(), "frames-"));
   const path = join(folder, "node");
@@ -187,6 +192,25 @@ describe.skipIf(process.platform === "win32")("the frames of a guest (needs Unix
     host.sockets[0]!.resume();
     await write("second");
     expect(written).toEqual(["first", "second"]);
+  });
+
+  it("withhold the writes behind an unsent one that times out, if they keep order", async () => {
+    const { transport, host } = await hostAndGuest();
+    host.take = () => undefined;
+    const writes = [10, 60_000].map((timeoutMs) => inOrder(transport, "late", { timeoutMs }));
+    const unsent = { failure: { kind: "unreachable" } };
+    expect(await Promise.all(writes)).toMatchObject([unsent, unsent]);
+  });
+
+  it("tell the node which writes keep order, and which timeouts may start over", async () => {
+    const { transport, write, held } = await hostAndGuest();
+    void inOrder(transport, "hold", { timeoutMs: 60_000, pausedUntilMs: () => 0 });
+    void write("hold");
+    await write("last");
+    expect(held.map(({ options }) => options)).toMatchObject([
+      { origin: expect.any(Object), isDefaultTimeout: true },
+      { origin: undefined, isDefaultTimeout: false },
+    ]);
   });
 
   it("let a closing host finish accepted calls and refuse all others", async () => {

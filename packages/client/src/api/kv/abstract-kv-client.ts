@@ -22,7 +22,14 @@ import { systemClock } from "../system-clock.js";
 import { toBytes, toText } from "../to-bytes.js";
 import { traced } from "../traced.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
-import type { KvOutcome, KvPort, KvWriteOutcome, WriteOptions, WritePort } from "./kv-port.js";
+import type {
+  KvOutcome,
+  KvPort,
+  KvWriteOutcome,
+  WriteOptions,
+  WriteOrder,
+  WritePort,
+} from "./kv-port.js";
 import {
   checkGrantLease,
   type GrantOptions,
@@ -109,6 +116,8 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   standby: Standby | undefined;
   /** Whether a lost response is recovered without the caller opening a session. @internal */
   writesExactlyOnce = false;
+  /** Set by a client whose writes take effect in the order of the calls. @internal */
+  writeOrder: WriteOrder | undefined;
   protected abstract readonly clock: Clock;
   protected readonly sessions = new Set<{ abandon(): void }>();
   readonly #leases = new Set<Lease>();

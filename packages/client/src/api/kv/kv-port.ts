@@ -30,8 +30,6 @@ export interface WriteOptions extends CallOptions {
   readonly onOrdered?: () => void;
   /** For `carry`: the node may hold the write for long, so a late response is not a sign of trouble. */
   readonly mayBeHeld?: boolean;
-  /** A shared engine applies the write exactly once, whatever its role and settings. */
-  readonly needsSession?: true;
   /** The node lets the write pass no earlier one of the same caller that has this option. */
   readonly keepsOrder?: boolean;
   /** A remote client makes one attempt, because the caller retries its writes in order. */
@@ -57,4 +55,22 @@ export interface WritePort {
    * bytes must not be modified afterwards.
    */
   carry(command: Uint8Array, options?: WriteOptions): Promise<KvWriteOutcome>;
+}
+
+/** Lets a recipe give a write its place among the program's writes (rule: write-order). @internal */
+export interface WriteOrder {
+  /**
+   * Has `flush` called before the next write, so that a batch can reserve its place. There is only one such
+   * function, and replacing it calls it.
+   */
+  beforeNextWrite(flush: (() => void) | undefined): void;
+  /** Takes the next place. Later writes wait until the caller has used or canceled it. */
+  reserve(): ReservedWrite;
+}
+
+/** The place of one write, which is applied exactly once. @internal */
+export interface ReservedWrite {
+  carry(command: Uint8Array): Promise<KvWriteOutcome>;
+  /** Does nothing after `carry`. */
+  cancel(): void;
 }

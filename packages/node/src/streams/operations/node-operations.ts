@@ -14,7 +14,11 @@ import { BusyMap } from "@d-engine/core/internal";
 import { Fifo } from "../../driver/fifo.js";
 import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
 import type { Caller } from "../../kv-node/caller.js";
-import type { LocalNode, ReadRequestOptions } from "../../kv-node/local-node.js";
+import type {
+  LocalNode,
+  ReadRequestOptions,
+  WriteRequestOptions,
+} from "../../kv-node/local-node.js";
 import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
 import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
 import { REMOTE_WAIT_MS, type StreamLimits } from "../limits.js";
@@ -26,6 +30,7 @@ import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-throt
 
 type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;
+type WriteHints = Pick<WriteRequestOptions, "onOrdered" | "origin" | "isDefaultTimeout">;
 type Read = Extract<Operation, { readonly kind: "read" }>;
 type Query = Extract<Operation, { readonly kind: "query" }>;
 type Scan = Extract<Operation, { readonly kind: "scan" }>;
@@ -130,15 +135,24 @@ export class NodeOperations {
     this.#setup.sink.add(failureOf(id, error, operation));
   }
 
-  /** Starts a write. See `WriteRequestOptions` for `onOrdered`. */
-  write({ id, timeoutMs, command }: Write, onOrdered?: () => void): void {
+  /** Starts a write. */
+  write({ id, timeoutMs, command }: Write, hints: WriteHints = {}): void {
     if (command.length === 0) {
       this.fail(id, new EngineError("INVALID_REQUEST", "the write has no command"), "write");
       return;
     }
     const signal = this.#cancellable(id);
     const { node, caller, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
-    const options = { caller, timeoutMs: timeoutMs || undefined, signal, onOrdered, waitMsMax };
+    const { onOrdered, origin, isDefaultTimeout } = hints;
+    const options = {
+      caller,
+      timeoutMs: timeoutMs || undefined,
+      isDefaultTimeout,
+      signal,
+      onOrdered,
+      waitMsMax,
+      origin,
+    };
     if (isWaitingExchange(command)) this.#waits.add(id);
     node.write(command, options).then(
       ({ succeeded, revision, existed, detail: result }) => {

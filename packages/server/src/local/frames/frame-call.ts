@@ -41,7 +41,10 @@ export function writeCall(
   payload: Uint8Array,
 ): void {
   if (request.kind === "write") {
-    const flags = request.onOrdered === undefined ? 0 : LOCAL_FLAG.wantsOrdered;
+    const flags =
+      (request.onOrdered === undefined ? 0 : LOCAL_FLAG.wantsOrdered) |
+      (request.keepsOrder ? LOCAL_FLAG.keepsOrder : 0) |
+      (options.pausedUntilMs === undefined ? 0 : LOCAL_FLAG.defaultTimeout);
     writer.add(LOCAL_FRAME.write, id, options.timeoutMs, flags, payload);
     return;
   }

@@ -233,10 +233,17 @@ export class FrameConnection {
   #expire(): void {
     const nowMs = this.#setup.clock.nowMs();
     let earliestMs = Number.POSITIVE_INFINITY;
+    // If an unsent write times out, later ones must not pass it, because its caller may send it again.
+    let holdsBackWrites = false;
     for (const call of this.#calls) {
       if (call.deadlineMs <= nowMs && call.id !== 0) this.#restartAfterPause(call);
-      if (call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
-      else this.#abandon(call, "deadline", "timed out waiting for a response");
+      const isInLine = call.id === 0 && call.request.kind === "write" && call.request.keepsOrder;
+      if (call.deadlineMs > nowMs && !(isInLine && holdsBackWrites)) {
+        earliestMs = Math.min(earliestMs, call.deadlineMs);
+        continue;
+      }
+      if (isInLine) holdsBackWrites = true;
+      this.#abandon(call, "deadline", "timed out waiting for a response");
     }
     this.#deadlines.set(earliestMs);
   }

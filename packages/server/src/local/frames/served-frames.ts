@@ -175,7 +175,14 @@ export class ServedFrames implements TurnTaker {
         flags & LOCAL_FLAG.wantsOrdered
           ? () => this.#results.send(LOCAL_FRAME.ordered, id)
           : undefined;
-      this.#operations.write({ kind: "write", id, timeoutMs, command }, onOrdered);
+      this.#operations.write(
+        { kind: "write", id, timeoutMs, command },
+        {
+          onOrdered,
+          origin: flags & LOCAL_FLAG.keepsOrder ? this : undefined,
+          isDefaultTimeout: (flags & LOCAL_FLAG.defaultTimeout) !== 0,
+        },
+      );
     }
   }
 

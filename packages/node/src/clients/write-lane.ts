@@ -1,0 +1,56 @@
+import type { WriteOutcome } from "@d-engine/kv";
+import type { KvNode } from "../kv-node/kv-node.js";
+import type { WriteRequestOptions } from "../kv-node/local-node.js";
+import {
+  BackpressureQueue,
+  type BackpressureQueueSetup,
+  QUEUE_LIMITS,
+} from "./backpressure-queue.js";
+import { ProcessRef } from "./process-ref.js";
+
+/**
+ * Passes the writes of one process to the node in the order of the calls (rule: write-order). While one
+ * waits for capacity or for expired keys, the later ones wait behind it.
+ */
+export class WriteLane {
+  readonly #node: KvNode;
+  readonly #queue: BackpressureQueue;
+  readonly #onHeld = (released: Promise<unknown>): void => this.#queue.pauseUntil(released);
+
+  /** The calls in `ahead` get free capacity first. */
+  constructor(node: KvNode, ahead?: BackpressureQueue) {
+    this.#node = node;
+    const keepAlive = new ProcessRef(node.driver.time.clock);
+    this.#queue = new BackpressureQueue({ ...queueOf(node, keepAlive), keepsOrder: true, ahead });
+  }
+
+  write<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions,
+  ): Promise<T> {
+    const attempt = (rest: WriteRequestOptions | undefined): Promise<T> =>
+      this.#node.writeWith(command, finish, rest, this.#onHeld);
+    return this.#queue.run(attempt, command.length, options);
+  }
+
+  emptied(): Promise<void> {
+    return this.#queue.emptied();
+  }
+}
+
+/** Returns the setup of a queue for writes to `node`. */
+export function queueOf({ driver }: KvNode, keepAlive: ProcessRef): BackpressureQueueSetup {
+  const { counters, options } = driver;
+  const crowdedBytes = options.pendingProposalBytesMax / 4;
+  return {
+    clock: driver.time.clock,
+    keepAlive,
+    rejectedCount: () => counters.rateLimited + counters.logFull,
+    appendFailureCount: () => counters.proposalsRefused,
+    isOverloaded: () => driver.metrics().pendingProposalBytes > crowdedBytes,
+    timeoutMs: options.requestTimeoutMs,
+    retryAfterMs: options.retryAfterMs,
+    ...QUEUE_LIMITS,
+  };
+}
