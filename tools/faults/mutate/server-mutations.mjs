@@ -140,6 +140,14 @@ export const serverMutations = [
     tests: ["packages/d-engine/test/write-order.test.ts"],
   },
   {
+    name: "put-passes-add-in-expired-session",
+    breaks: "a host's add does not fail because its session has expired during a block",
+    file: "packages/server/src/local/write-queue.ts",
+    find: "session?.mayHaveExpired",
+    replace: "session === null",
+    tests: ["packages/server/test/local/write-queue.test.ts"],
+  },
+  {
     name: "guest-has-no-lane",
     breaks: "a guest's writes wait in order while the host is overloaded",
     file: "packages/server/src/local/frames/served-frames.ts",

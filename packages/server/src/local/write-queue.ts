@@ -238,6 +238,8 @@ export class WriteQueue {
     write.state = "inFlight";
     this.#target = host;
     this.#inFlight += 1;
+    // A host's later writes need no session, so they would pass one whose session has expired.
+    if (host !== undefined && session?.mayHaveExpired) this.#state = "draining";
     const acknowledged = this.#track(write, session);
     const { sequence } = write;
     const bytes = session
@@ -484,7 +486,9 @@ async function writeAt(
 }
 
 function passedError(cause: EngineError): EngineError {
-  const message = `${cause.message}; the write was not retried, because it must not follow a later one`;
-  const code = retriesAfter(cause.code) ? cause.code : "CLUSTER_UNAVAILABLE";
+  const [code, why] = retriesAfter(cause.code)
+    ? [cause.code, cause.message]
+    : (["CLUSTER_UNAVAILABLE", `the host refused the write with ${cause.code}`] as const);
+  const message = `${why}; the write was not retried, because it must not follow a later one`;
   return new EngineError(code, message, { cause, retryAfterMs: cause.retryAfterMs });
 }

@@ -6,7 +6,7 @@ import {
 } from "@d-engine/client/internal";
 import { encodePut, Slab } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { follow, StoreBed } from "../../../coordination/test/bed/index.js";
 import { HostSession } from "../../src/local/host-session.js";
 import { WriteQueue } from "../../src/local/write-queue.js";
@@ -219,6 +219,24 @@ describe("WriteQueue", () => {
     await tick();
     await socket.of("a").succeed();
     expect([socket.names(), host.names()]).toEqual(["bc", ""]);
+  });
+
+  it("lets no direct write pass a reserved one whose session may have expired", async () => {
+    const { client, queue, host, tick, commandOf, becomeHost } = setUp();
+    const hosted = becomeHost();
+    follow(queue.reserve().carry(commandOf("a")));
+    await tick();
+    await host.of("a").succeed();
+    const nowMs = client.clock.nowMs();
+    const blocked = vi.spyOn(client.clock, "nowMs").mockReturnValue(nowMs + 29_000);
+    follow(queue.reserve().carry(commandOf("b")));
+    blocked.mockRestore();
+    expect(queue.beginDirect(hosted)).toBe(0);
+
+    host.of("b").fail(new EngineError("SESSION_EXPIRED", "the session does not exist"));
+    await tick();
+    await host.of("b").succeed();
+    expect(queue.beginDirect(hosted)).toBeGreaterThan(0);
   });
 
   it("times out and aborts waiting writes, and never sends them", async () => {

@@ -102,6 +102,11 @@ export class ClientSession extends BackendClient implements EngineClient {
     this.#keeper.outlastBlocks();
   }
 
+  /** See `SessionKeeper.mayHaveExpired`. @internal */
+  get mayHaveExpired(): boolean {
+    return this.#keeper.mayHaveExpired;
+  }
+
   /** Ends a session that the store has reported as missing. @internal */
   expire(cause: EngineError): void {
     this.#keeper.end(sessionExpired(this.id, cause));

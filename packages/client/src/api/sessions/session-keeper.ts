@@ -29,11 +29,14 @@ export class SessionKeeper {
   readonly #forgetWake: () => void;
   #timer: Timer | undefined;
   #stopped = false;
+  /** When the last acknowledged renewal was sent. */
+  #renewedMs: number;
   /** The reason of `expired`, which is much cheaper to read than the signal. */
   failure: EngineError | undefined;
 
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
+    this.#renewedMs = setup.clock.nowMs();
     // Renew right after a system suspend, during which the timer did not advance.
     this.#forgetWake = LeaseTime.of(setup.clock).onWake(
       () => this.#renewAfter(0),
@@ -45,6 +48,12 @@ export class SessionKeeper {
 
   get expired(): AbortSignal {
     return this.#expired.signal;
+  }
+
+  /** Whether a renewal is well overdue, as after a block of the event loop. */
+  get mayHaveExpired(): boolean {
+    const { clock, ttlMs } = this.#setup;
+    return clock.nowMs() - this.#renewedMs > ttlMs / 2;
   }
 
   /** Marks the session as expired or closed. */
@@ -79,6 +88,7 @@ export class SessionKeeper {
     let nextMs = ttlMs * renewFraction;
     try {
       await port.execute({ kind: "leaseKeepAlive", id }, bounds);
+      this.#renewedMs = sentMs;
       standby?.renewed(sentMs + ttlMs - clock.nowMs());
     } catch (error) {
       nextMs = ttlMs * retryFraction;
