@@ -54,7 +54,12 @@ export class SessionWindow {
    * release it with `giveBack`.
    */
   take(): number | undefined {
-    return this.#waiting.size === 0 && !this.#isFull ? this.#next() : undefined;
+    return this.hasRoom ? this.#next() : undefined;
+  }
+
+  /** Whether `take` would succeed. */
+  get hasRoom(): boolean {
+    return this.#waiting.size === 0 && this.#last - this.#acknowledged < sessionWindowMax;
   }
 
   /**
@@ -113,7 +118,7 @@ export class SessionWindow {
   }
 
   get #isFull(): boolean {
-    return this.#last - this.#acknowledged >= sessionWindowMax;
+    return this.#last - this.acknowledged >= sessionWindowMax;
   }
 }
 
