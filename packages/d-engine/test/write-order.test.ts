@@ -1,5 +1,6 @@
 import { keyvStore } from "@d-engine/adapters/keyv";
 import type { EngineClient } from "@d-engine/client";
+import { counter } from "@d-engine/coordination";
 import { queue } from "@d-engine/jobs";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine, type SharedConfig, SharedEngine } from "../src/index.js";
@@ -80,6 +81,23 @@ describe.skipIf(process.platform === "win32")("the writes of a guest that become
     expect(await written(client, /w-\d+/)).toEqual(names);
   });
 });
+
+it.each(["host", "guest"] as const)(
+  "a %s merges the additions to a counter up to its next write",
+  async (role) => {
+    const { client } = await startAs(role);
+    const visits = counter(client, "visits");
+    const { revision } = await client.put("first", "");
+    const addFive = () => Array.from({ length: 5 }, () => visits.add());
+    const [before, put, after] = [addFive(), client.put("between", ""), addFive()];
+    expect(await Promise.all([...before, ...after])).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+    // The first addition goes alone.
+    expect([await put, await client.put("last", "")]).toMatchObject([
+      { revision: revision + 3 },
+      { revision: revision + 5 },
+    ]);
+  },
+);
 
 describe("plain adds that the store turns down", () => {
   const addAll = (jobs: { add(data: number): Promise<unknown> }, count: number) =>

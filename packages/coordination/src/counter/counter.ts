@@ -18,7 +18,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { closes, waits, withClient } from "../promised/with-client.js";
 import { constructorChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import { internalsOf } from "../recipe-ports.js";
+import { internalsOf, runningOn } from "../recipe-ports.js";
 import { addBySwap } from "./add-by-swap.js";
 import { addInStore, mayAddInStore } from "./add-in-store.js";
 import { type CounterKey, type CounterState, type Pending, parseCounter } from "./additions.js";
@@ -40,6 +40,8 @@ const checkAdd = declareOptions<CounterAddOptions>("add", { ttlMs: isNumber, exp
 
 /** Maximum number of queued additions per counter. */
 const pendingMax = 10_000;
+/** Maximum number of additions in one write without a session. */
+const burstMax = 1_000;
 /** TTL of the counter's exactly-once session, which also closes if it is unused for this long. */
 const sessionTtlMs = 30_000;
 
@@ -76,6 +78,8 @@ export class Counter implements AsyncDisposable {
   readonly #session: LazySession;
   /** Additions in flight through a client that needs no session. */
   readonly #sent = new Set<Pending>();
+  /** Those of `#sent` that go out before the client's next write, or in the next microtask. */
+  readonly #burst: Pending[] = [];
   /** Additions that wait for the next batch in the session. */
   readonly #pending: Pending[] = [];
   #isBusy = false;
@@ -135,7 +139,7 @@ export class Counter implements AsyncDisposable {
     const added = new Promise<number>((resolve, reject) => {
       const addition = { by, ttlMs, expiresAtMs, resolve, reject };
       const isDirect = internalsOf(client).writesExactlyOnce && !this.#isBusy;
-      if (isDirect && mayAddInStore(client)) void this.#send(addition);
+      if (isDirect && mayAddInStore(client)) this.#sendInOrder(addition);
       else this.#enqueue(addition);
     });
     return await traced(added);
@@ -159,17 +163,35 @@ export class Counter implements AsyncDisposable {
     return this.#key.what;
   }
 
-  /** Sends an addition before it returns, so that it keeps its order among the client's writes. */
-  async #send(addition: Pending): Promise<void> {
-    const client = this.#client;
+  /**
+   * Sends an addition in its place among the client's writes (rule: write-order). While others are in
+   * flight, it shares a write with the rest of its burst.
+   */
+  #sendInOrder(addition: Pending): void {
+    const order = internalsOf(this.#client).writeOrder;
     this.#sent.add(addition);
-    try {
-      const isAdded = await addInStore(client, client, this.#key, [addition]);
-      if (!isAdded && !this.#abandoned.signal.aborted) this.#enqueue(addition);
-    } catch (error) {
-      addition.reject(error);
+    this.#burst.push(addition);
+    if (order === undefined || this.#sent.size === 1 || this.#burst.length >= burstMax)
+      this.#flush();
+    else if (this.#burst.length === 1) {
+      order.beforeNextWrite(this.#flush);
+      void runningOn(this.#client, () => Promise.resolve().then(this.#flush));
     }
-    this.#sent.delete(addition);
+  }
+
+  readonly #flush = (): void => {
+    if (this.#burst.length > 0) void this.#send(this.#burst.splice(0));
+  };
+
+  async #send(batch: readonly Pending[]): Promise<void> {
+    const client = this.#client;
+    try {
+      const isAdded = await addInStore(client, client, this.#key, batch);
+      if (!isAdded && !this.#abandoned.signal.aborted) for (const one of batch) this.#enqueue(one);
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    }
+    for (const addition of batch) this.#sent.delete(addition);
     if (this.#isIdle) this.#onIdle?.();
   }
 
