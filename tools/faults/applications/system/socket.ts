@@ -56,6 +56,8 @@ export class SimulatedSocket extends Duplex {
     this.#handle.isOpen = true;
     this.#isOpen = true;
     this.#continue();
+    // What has arrived so far was ignored, even if the program had begun to read.
+    this.#isReading = false;
     this._read();
   }
 
