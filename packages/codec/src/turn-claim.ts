@@ -35,9 +35,14 @@ export function withTurnClaim(txn: TxnCommand, claim: TurnClaim): TxnCommand {
   putNumber(value, 1, 4, claim.owner);
   putNumber(value, 5, 4, claim.serial);
   putNumber(value, 9, 2, Math.min(Math.ceil(claim.attemptMs), 0xffff));
-  const compares = [...txn.compares];
-  compares[at] = { ...compares[at]!, value };
-  return { ...txn, compares };
+  const compares = txn.compares.slice();
+  // Copying and then assigning keeps the objects' shapes, which the encoder is optimized for.
+  const carrier = { ...compares[at]! };
+  carrier.value = value;
+  compares[at] = carrier;
+  const claimed = { ...txn };
+  claimed.compares = compares;
+  return claimed;
 }
 
 export function carriesTurnClaim({ target, value }: Compare): boolean {

@@ -22,9 +22,11 @@ export class Turn {
   constructor(client: CoordinationClient) {
     this.#clock = AbstractKvClient.clockOf(client);
     const store = internalsOf(client).storeKey ?? client;
-    if (!owners.has(store)) owners.set(store, nextNumber(this.#clock));
-    this.#owner = owners.get(store)!;
-    this.#serial = nextNumber(this.#clock);
+    const owner = owners.get(store) ?? { id: nextNumber(this.#clock), lastSerial: 0 };
+    if (owner.lastSerial === 0) owners.set(store, owner);
+    owner.lastSerial = (owner.lastSerial % serialMax) + 1;
+    this.#owner = owner.id;
+    this.#serial = owner.lastSerial;
   }
 
   /** Call before the first read of each attempt. */
@@ -65,7 +67,8 @@ function canCarryClaim(condition: TxnCondition): boolean {
   return !("value" in condition);
 }
 
-const owners = new WeakMap<object, number>();
+const owners = new WeakMap<object, { readonly id: number; lastSerial: number }>();
+const serialMax = 2 ** 30;
 const lastNumbers = new WeakMap<Clock, number>();
 
 /** Returns a 32-bit number that other processes are unlikely to use. A collision only costs a turn. */

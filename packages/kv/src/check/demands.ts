@@ -47,12 +47,14 @@ export function demandsOf(command: WriteCommand): CommandDemands {
   const rules = rulesOf(command);
   const level = rules.level(command);
   const stamp = rules.needsStamp(command);
-  const flags = { stamp, level, keepLease: level >= KEEP_LEASE_LEVEL, etcd: level >= ETCD_LEVEL };
+  const [keepLease, etcd] = [level >= KEEP_LEASE_LEVEL, level >= ETCD_LEVEL];
   const takesTurns =
     command.kind === "txn" &&
     command.compares.some(carriesTurnClaim) &&
     command.failure.every(({ kind }) => kind === "range");
-  const demands = takesTurns ? { ...flags, inTurn: command } : flags;
+  const demands = takesTurns
+    ? { stamp, level, keepLease, etcd, inTurn: command }
+    : { stamp, level, keepLease, etcd };
   if (command.kind === "leaseKeepAlive") return { ...demands, isRenewal: true };
   if (level === ETCD_PARITY_LEVEL) return { ...demands, unlimited: true };
   return level === EXPIRY_LEVEL ? { ...demands, expiryOrCount: true } : demands;

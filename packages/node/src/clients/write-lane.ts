@@ -48,7 +48,7 @@ export function queueOf({ driver }: KvNode, keepAlive: ProcessRef): Backpressure
     keepAlive,
     rejectedCount: () => counters.rateLimited + counters.logFull,
     appendFailureCount: () => counters.proposalsRefused,
-    isOverloaded: () => driver.metrics().pendingProposalBytes > crowdedBytes,
+    isOverloaded: () => driver.pendingProposalBytes > crowdedBytes,
     timeoutMs: options.requestTimeoutMs,
     retryAfterMs: options.retryAfterMs,
     ...QUEUE_LIMITS,

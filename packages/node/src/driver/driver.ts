@@ -263,6 +263,11 @@ export class Driver<Result> {
     return this.#requests.pendingProposals;
   }
 
+  /** The size of `pendingProposals`. @internal */
+  get pendingProposalBytes(): number {
+    return this.#requests.pendingProposalBytes;
+  }
+
   /** Proposes the queued writes within this event-loop iteration. @internal */
   flushSoon(): void {
     this.#requests.flushSoon();

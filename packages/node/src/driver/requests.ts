@@ -248,6 +248,10 @@ export class Requests<Result> {
     return applied;
   }
 
+  get pendingProposalBytes(): number {
+    return this.#proposals.gauge.bytes;
+  }
+
   get pendingProposals(): number {
     return this.#proposals.gauge.count;
   }

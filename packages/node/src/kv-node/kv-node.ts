@@ -11,6 +11,7 @@ import {
   keyToString,
   Slab,
   stringToKey,
+  type WriteCommand,
   withIdentity,
 } from "@d-engine/codec";
 import { isWaitingExchange } from "@d-engine/codec/internal";
@@ -482,14 +483,15 @@ export class KvNode implements LocalNode {
       finished = { result: finish(outcome) };
       return outcome;
     };
-    return this.turns
-      .commit(proposal.inTurn!, options, (substitute) => {
-        if (substitute === undefined)
-          return this.#proposeAndFollow(proposal, finishSucceeded, options);
-        const command = encodeWriteCommand(this.#maintenanceSlab, substitute);
-        return this.#write(command, finishSucceeded, options, false);
-      })
-      .then((outcome) => (finished === undefined ? finish(outcome) : finished.result));
+    const propose = (substitute?: WriteCommand): Promise<WriteOutcome> => {
+      if (substitute === undefined)
+        return this.#proposeAndFollow(proposal, finishSucceeded, options);
+      const command = encodeWriteCommand(this.#maintenanceSlab, substitute);
+      return this.#write(command, finishSucceeded, options, false);
+    };
+    return this.turns.commit(proposal.inTurn!, options, propose, (outcome) =>
+      finished === undefined ? finish(outcome) : finished.result,
+    );
   }
 
   #wait(

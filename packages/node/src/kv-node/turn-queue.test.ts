@@ -111,11 +111,16 @@ describe("A transaction that has the turn", () => {
     void node.write(claimed(1, { isStale: true })).then(() => order.push("turn"));
     const slow = sleep(clock, 20);
     const outcome = { succeeded: true, revision: 1, existed: false };
-    void node.turns.commit(txnOf({}), undefined, async () => {
-      await slow;
-      order.push("commit");
-      return outcome;
-    });
+    void node.turns.commit(
+      txnOf({}),
+      undefined,
+      async () => {
+        await slow;
+        order.push("commit");
+        return outcome;
+      },
+      String,
+    );
     await clock.advance(30);
     expect(order).toEqual(["commit", "turn"]);
   });

@@ -72,13 +72,14 @@ export class TurnQueue {
 
   /**
    * Commits a transaction that has a claim. Calls `propose` at once, with a command to log in its
-   * place if it must yield.
+   * place if it must yield. Resolves to the result of `respond`.
    */
-  commit(
+  commit<T>(
     txn: WriteCommand & TxnCommand,
     options: DeadlineOptions | undefined,
     propose: (substitute?: WriteCommand) => Promise<WriteOutcome>,
-  ): Promise<WriteOutcome> {
+    respond: (outcome: WriteOutcome) => T,
+  ): Promise<T> {
     const waiter = this.#waiters.length === 0 ? undefined : this.#returning(txn);
     const mustYield = this.#waiters.length > 0 && this.#mustYield(txn, waiter);
     const holdUntilMs = this.#clock.nowMs() + (options?.timeoutMs ?? this.#defaultTimeoutMs) / 2;
@@ -89,10 +90,10 @@ export class TurnQueue {
         this.#settled += 1;
         // A transaction that fails in its turn conflicts with writes that take no turns.
         const isDone = outcome.succeeded || waiter?.hasTurn || txn.success.length === 0;
-        if (!isDone) return this.#wait(txn, outcome, holdUntilMs, options?.signal);
+        if (!isDone) return this.#wait(txn, outcome, holdUntilMs, options?.signal).then(respond);
         if (waiter !== undefined && outcome.succeeded) this.#expectNext(waiter, turnClaimOf(txn));
         this.#leave(waiter);
-        return outcome;
+        return respond(outcome);
       },
       (error: unknown) => {
         this.#settled += 1;
@@ -162,12 +163,12 @@ export class TurnQueue {
     outcome: WriteOutcome,
     holdUntilMs: number,
     signal: DeadlineOptions["signal"],
-  ): WriteOutcome | Promise<WriteOutcome> {
+  ): Promise<WriteOutcome> {
     const claim = turnClaimOf(txn);
     const waiter = this.#find(claim) ?? this.#join(claim, footprintOf(txn));
     if (waiter === undefined || signal?.aborted) {
       this.#leave(waiter);
-      return outcome;
+      return Promise.resolve(outcome);
     }
     this.#stopWaiting(waiter);
     return new Promise((resolve) => {
