@@ -41,6 +41,7 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
       for (const { rule, message } of outcome.findings.filter((one) => judged.includes(one.rule))) {
         seedsBreaking[rule] = (seedsBreaking[rule] ?? 0) + 1;
         violations.push(`seed ${outcome.seed} breaks ${rule}: ${message}`);
+        if (!trace) progress(violations.at(-1)!);
       }
       if (hashes.size % 1_000 === 0)
         progress(`${hashes.size} seeds, ${violations.length} findings`);
@@ -56,6 +57,8 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
         jobs,
         workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
         args: libs,
+        // A new worker needs a few hundred seeds to reach its speed.
+        seedsPerWorker: 2_500,
         next: () => (next < seed + seeds ? next++ : undefined),
         onOutcome,
       });

@@ -1,5 +1,5 @@
 /** Makes a process the host if it would listen or take backups, and the host does not. */
-import { isEngineError } from "@d-engine/core";
+import { isEngineError, sleep } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
 import type { EngineStatus, HostDuty } from "@d-engine/server/internal";
 import { withEtcdDefaults } from "../etcd-limits.js";
@@ -9,6 +9,8 @@ import type { HostStatus } from "./host-status.js";
 
 /** Each handover pauses all processes, so one that keeps failing to host stops asking. */
 const requestsMax = 3;
+/** A host that has not responded to a request, and has not left by then, is asked again. */
+const askAgainMs = 1_000;
 /** A start waits this long for a handover, which then continues in the background. */
 const handoverMs = 30_000;
 
@@ -67,10 +69,17 @@ function replaceHosts(
       // A start that has just failed closes the election, and must not ask again.
       await new Promise<void>((resolve) => nodeClock.defer(resolve));
     }
-    if (requests < requestsMax) {
+    const host = reviewed;
+    while (requests < requestsMax) {
       requests += 1;
-      if (await askForHandover(status, duty)) return;
-      requests -= 1;
+      const response = await askForHandover(status, duty);
+      if (response === "leaves") return;
+      if (response === "stays") {
+        requests -= 1;
+        break;
+      }
+      await sleep(nodeClock, askAgainMs, { ref: false });
+      if (status.current !== host || status.ended) return;
     }
     if (duty === "listen" && !hasWarned) {
       warnOffline(election);
@@ -82,11 +91,13 @@ function replaceHosts(
   void review();
 }
 
-/** Resolves to false if the host stays. Without a response, it may be leaving. */
-function askForHandover(status: HostStatus, duty: HostDuty): Promise<boolean> {
+function askForHandover(
+  status: HostStatus,
+  duty: HostDuty,
+): Promise<"leaves" | "stays" | "unknown"> {
   return status.control({ method: "handOver", args: [duty] }).then(
-    (isLeaving) => isLeaving === true,
-    (error: unknown) => !isEngineError(error, "UNIMPLEMENTED"),
+    (isLeaving) => (isLeaving === true ? "leaves" : "stays"),
+    (error: unknown) => (isEngineError(error, "UNIMPLEMENTED") ? "stays" : "unknown"),
   );
 }
 

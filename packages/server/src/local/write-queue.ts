@@ -230,6 +230,9 @@ export class WriteQueue {
     }
 
     const isDefaultTimeout = options?.timeoutMs === undefined;
+    // A write that timed out before its neighbors in the session would be passed by them.
+    if (session && isDefaultTimeout)
+      write.timeoutMs = Math.max(write.timeoutMs, SESSION_DEFAULTS.ttlMs);
     // The time in the queue does not count toward a default timeout, unless no host is there.
     const isFresh = isDefaultTimeout && write.sequence === 0 && !isAlone;
     if (isFresh) write.sinceMs = nowMs;

@@ -17,15 +17,18 @@ export function isMarkedAlone(lockDirectory: string): boolean {
   return existsSync(aloneMarkerPath(lockDirectory));
 }
 
-/** Keeps the marker at `pathOf()` up to date. A node that does not listen needs none. */
+/**
+ * Keeps the marker at `pathOf()` up to date. A node that does not listen needs none, but leaves that of
+ * the last host, because guests may not have heard of the new host yet.
+ */
 export function markWhileAlone(node: KvNode, listens: boolean, pathOf: () => string): void {
   const { driver } = node;
   const update = (): void => {
-    const isWanted = listens && driver.isOnlyMember && driver.recordedMembers.length === 1;
+    const isAlone = driver.isOnlyMember && driver.recordedMembers.length === 1;
     // Without the marker, guests keep their leases only for their TTL.
     bestEffort(() => {
-      if (isWanted) writeFileSync(pathOf(), "");
-      else filesSync.rm(pathOf(), { force: true });
+      if (!isAlone) filesSync.rm(pathOf(), { force: true });
+      else if (listens) writeFileSync(pathOf(), "");
     });
   };
   update();
