@@ -53,3 +53,18 @@ it("the leadership of a killed process passes on at once, whether that is the ho
   }
   expect(leaders.map(({ system }) => system.pid)).toEqual([102, 101, 103]);
 });
+
+it("a host that blocks while it opens its session still adds a job before a put", async () => {
+  using stage = new Stage();
+  const host = await stage.start();
+  const jobs = await stage.run(host, ({ client, library }) => library.queue(client, "work"));
+  const logged = new Set<unknown>();
+  stage.begin(host, () => jobs.add("opens the session"));
+  stage.machine.onDiskWrite = (inode) => void logged.add(inode);
+  await stage.until(() => logged.size > 0);
+  stage.inflict(host, "block", 33_000);
+  const calls = stage.run(host, ({ client }) =>
+    Promise.all([jobs.add("job"), client.put("key", "")]),
+  );
+  expect(await calls).toMatchObject([{ added: true }, {}]);
+});

@@ -114,3 +114,15 @@ it("a host of version 0.1.0 is reported as too old for guests", async () => {
     /DATA_DIR_LOCKED: process 101 .*cannot share it: stop that process, or upgrade it/,
   );
 });
+
+it("a successor without a port that blocks as it starts costs a guest no lock", async () => {
+  using stage = new Stage();
+  const [host, successor] = [await stage.start({ listen: "127.0.0.1:9081" }), await stage.start()];
+  const guest = await stage.start({ mayHost: false });
+  const lock = await stage.run(guest, lockIn);
+  stage.inflict(host, "kill");
+  await stage.until(() => stage.lines.some((line) => line.includes("102: logs: leader in term 2")));
+  stage.inflict(successor, "block", 30_000);
+  await stage.pass(31_000);
+  await stage.run(guest, () => lock.put("key", "still held"));
+});

@@ -40,3 +40,13 @@ it("starts with a warning if the handover does not end in time", async () => {
   await started;
   expect(warn).toHaveBeenCalledOnce();
 });
+
+it("asks the same host again if it has not responded", async () => {
+  const { started, nextHost, requests, warn } = guest();
+  requests.mockRejectedValueOnce(new Error("timed out"));
+  nextHost();
+  await expect.poll(() => requests.mock.calls).toHaveLength(3);
+  nextHost("a:1");
+  await started;
+  expect(warn).not.toHaveBeenCalled();
+});

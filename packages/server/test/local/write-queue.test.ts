@@ -101,6 +101,14 @@ describe("WriteQueue", () => {
     expect(socket.of("c").options).toMatchObject({ keepsOrder: true, sendsOnce: true });
   });
 
+  it("gives a repeatable write the timeout of the session writes around it", async () => {
+    const { socket, tick, put, putAll } = setUp();
+    await putAll("a");
+    put("b", { isRepeatable: true });
+    await tick();
+    expect(socket.of("b").options.timeoutMs).toBe(socket.of("a").options.timeoutMs);
+  });
+
   it("resends only the unapplied writes after a host's death, in order and before newer ones", async () => {
     const { bed, socket, tick, put, putAll } = setUp();
     const puts = await putAll("abcd");

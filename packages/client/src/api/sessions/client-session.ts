@@ -20,6 +20,8 @@ export interface ClientSessionSetup {
   readonly clock: Clock;
   readonly id: number;
   readonly ttlMs: number;
+  /** When the grant was first sent. @internal */
+  readonly sentMs?: number;
   /** Called once the client stops renewing the session. */
   readonly onEnd: (session: ClientSession) => void;
 }
@@ -71,7 +73,14 @@ export class ClientSession extends BackendClient implements EngineClient {
     setMaxListeners(Number.POSITIVE_INFINITY, this.#writesAborted.signal);
     this.standby = client.standby;
     const standby = this.standby?.watch({ id, ttlMs });
-    this.#keeper = new SessionKeeper({ port: client, clock, id, ttlMs, standby });
+    this.#keeper = new SessionKeeper({
+      port: client,
+      clock,
+      id,
+      ttlMs,
+      sentMs: setup.sentMs,
+      standby,
+    });
     this.expired.addEventListener("abort", () => setup.onEnd(this), { once: true });
   }
 

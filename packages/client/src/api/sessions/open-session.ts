@@ -37,6 +37,7 @@ export async function openSession(
   }
   const extraMs = options.timeoutMs === undefined ? pausesFromNow(client.standby) : undefined;
   const grant = { kind: "leaseGrant", id: 0, ttlMs: asked, session: true } as const;
+  const sentMs = clock.nowMs();
   const { detail } = await repeat(
     (timeoutMs) => client.execute(grant, { timeoutMs, ...(signal && { signal }) }),
     { clock, deadlineMs, extraMs, signal },
@@ -47,7 +48,7 @@ export async function openSession(
   }
   const { id, ttlMs } = detail;
   const onEnd = (ended: ClientSession): void => void sessions.delete(ended);
-  const session = new ClientSession({ client, clock, id, ttlMs, onEnd });
+  const session = new ClientSession({ client, clock, id, ttlMs, sentMs, onEnd });
   sessions.add(session);
   return session;
 }

@@ -8,6 +8,8 @@ export interface SessionKeeperSetup {
   readonly clock: Clock;
   readonly id: number;
   readonly ttlMs: number;
+  /** When the grant was sent. @defaultValue now */
+  readonly sentMs?: number | undefined;
   readonly standby?: StandbyRenewal | undefined;
 }
 
@@ -36,7 +38,7 @@ export class SessionKeeper {
 
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
-    this.#renewedMs = setup.clock.nowMs();
+    this.#renewedMs = setup.sentMs ?? setup.clock.nowMs();
     // Renew right after a system suspend, during which the timer did not advance.
     this.#forgetWake = LeaseTime.of(setup.clock).onWake(
       () => this.#renewAfter(0),
