@@ -25,7 +25,7 @@ export class Updates {
       await this.#increment(process, process.system.random.pick(subjects));
   }
 
-  /** Lets `processes` increment without a pause. Each must get a quarter of a fair share. */
+  /** Lets `processes` increment without a pause. Each must get its turns. */
   startContest(processes: readonly AppProcess[], subject: Subject): void {
     const { world, troubles } = this.#scene;
     const shares = new Map(processes.map((process) => [process, 0]));
@@ -37,7 +37,8 @@ export class Updates {
       const isDisturbed = troubles.calmMs(sinceMs, world.nowMs) < world.nowMs - sinceMs;
       if (isDisturbed || isPreempted || this.#scene.lastExitMs >= sinceMs) return;
       this.#scene.count(`${subject} contests`);
-      if (Math.min(...shares.values()) >= fairShare / 4) return;
+      // Additions do not compete, so a process's share shows only how long its round trips take.
+      if (Math.min(...shares.values()) >= (subject === "record" ? fairShare / 4 : 1)) return;
       this.#scene.report(
         "turns",
         `the shares of a ${subject} were ${[...shares.values()].join(", ")}`,
