@@ -8,8 +8,6 @@ export interface SeedWork<Outcome> {
   /** The workers' entry script, which must call `serveSeeds`. */
   readonly workerScript: string;
   readonly args: readonly string[];
-  /** A worker is replaced after this many seeds. @defaultValue 500 */
-  readonly seedsPerWorker?: number;
   readonly onOutcome: (outcome: Outcome) => void;
   /** Aborting kills the workers immediately, even in the middle of a seed. */
   readonly signal?: AbortSignal;
@@ -41,13 +39,12 @@ const seedsPerWorkerMax = 500;
 
 /** Runs seeds in a series of worker processes until none are left. */
 async function runWorkers<Outcome>(options: SeedWork<Outcome>): Promise<void> {
-  const { seedsPerWorker = seedsPerWorkerMax } = options;
   let hitSeedLimit: boolean;
   do {
     let seeds = 0;
-    const next = () => (seeds++ < seedsPerWorker ? options.next() : undefined);
+    const next = () => (seeds++ < seedsPerWorkerMax ? options.next() : undefined);
     await runWorker({ ...options, next });
-    hitSeedLimit = seeds > seedsPerWorker;
+    hitSeedLimit = seeds > seedsPerWorkerMax;
   } while (hitSeedLimit && !options.signal?.aborted);
 }
 

@@ -57,8 +57,6 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
         jobs,
         workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
         args: libs,
-        // A new worker needs a few hundred seeds to reach its speed.
-        seedsPerWorker: 2_500,
         next: () => (next < seed + seeds ? next++ : undefined),
         onOutcome,
       });
