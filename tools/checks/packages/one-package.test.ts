@@ -234,10 +234,10 @@ describe("a project that installed the archive", () => {
       const senderOf = (count: number) =>
         mails().find((pid, _, all) => all.filter((each) => each === pid).length >= count);
       await expect.poll(() => senderOf(3), { timeout: 60_000 }).toBeDefined();
-      // Creating the directory may trigger a restart, so ignore earlier senders.
+      // Each of the two JSON files of a new directory may trigger a restart, so ignore earlier senders.
       const [sender, before] = [senderOf(3), restarts()];
       for (const { text } of outputs)
-        expect(text.match(/starting `node/g)!.length).toBeLessThanOrEqual(2);
+        expect(text.match(/starting `node/g)!.length).toBeLessThanOrEqual(3);
       await expect.poll(() => senderOf(8), { timeout: 60_000 }).toBe(sender);
 
       process.kill(Number(sender), "SIGKILL");

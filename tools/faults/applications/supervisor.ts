@@ -94,7 +94,10 @@ export class Supervisor {
 
   #noteVacancy(): void {
     const { troubles, world } = this.#scene;
-    const running = [...this.living].filter(({ state }) => state === "running");
+    // A stopping process still needs a host, but no longer serves as one.
+    const running = [...this.living].filter(({ state, program }) => {
+      return state === "running" || (state === "stopping" && !program.settings.mayHost);
+    });
     const isVacant =
       running.length > 0 && running.every(({ program }) => !program.settings.mayHost);
     if (isVacant) this.#vacancy ??= troubles.add("vacancy", undefined, world.nowMs, Infinity);

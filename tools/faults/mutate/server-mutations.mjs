@@ -169,7 +169,7 @@ export const serverMutations = [
     file: "packages/server/src/local/host-socket.ts",
     find: "return this.#socket.close();",
     replace: "return this.removeName().then(() => this.#socket.close());",
-    tests: ["tools/faults/applications/takeover.test.ts"],
+    tests: ["packages/server/test/local/host-socket.test.ts"],
   },
   {
     name: "guests-share-the-clients-limit",

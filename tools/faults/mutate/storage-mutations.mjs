@@ -218,7 +218,7 @@ export const storageMutations = [
       "await files.writeFile(unfinished, text);\n" +
       "      await files.rename(unfinished, this.#path);",
     replace: "await files.writeFile(this.#path, text);",
-    tests: ["tools/faults/applications/takeover.test.ts"],
+    tests: ["packages/storage/src/node/lock-heartbeat.test.ts"],
   },
   {
     name: "joined-commands-split",
@@ -252,7 +252,7 @@ export const storageMutations = [
       "await this.#listenFor(unfinished);\n" +
       "        await this.#system.files.rename(unfinished, this.pathOf(this.#name));",
     replace: "await this.#listenFor(this.pathOf(this.#name));",
-    tests: ["tools/faults/applications/takeover.test.ts"],
+    tests: ["packages/server/test/local/host-socket.test.ts"],
   },
   {
     name: "unfinished-socket-is-given-up",

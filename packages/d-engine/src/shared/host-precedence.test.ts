@@ -18,7 +18,7 @@ function guest(clock = nodeClock) {
     status.current = { address };
     status.subscribe.mock.lastCall![0]();
   };
-  return { started, nextHost, requests: status.control, warn: logger.warn };
+  return { started, status, nextHost, requests: status.control, warn: logger.warn };
 }
 
 it("asks for three handovers, and for more only after a host has listened", async () => {
@@ -49,4 +49,11 @@ it("asks the same host again if it has not responded", async () => {
   nextHost("a:1");
   await started;
   expect(warn).not.toHaveBeenCalled();
+});
+
+it("cancels its request when the engine closes", () => {
+  const { status, nextHost, requests } = guest();
+  Object.assign(status, { ended: true });
+  nextHost();
+  expect(requests.mock.lastCall![1].aborted).toBe(true);
 });

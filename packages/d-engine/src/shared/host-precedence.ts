@@ -54,8 +54,13 @@ function replaceHosts(
   let requests = 0;
   let reviewed: EngineStatus | undefined;
   let hasWarned = false;
+  const left = new AbortController();
   const review = async (): Promise<void> => {
-    if (status.ended) return onOutcome(election.closedError);
+    if (status.ended) {
+      // A request that is being retried would keep the process alive.
+      left.abort();
+      return onOutcome(election.closedError);
+    }
     if (status.current === reviewed) return;
     reviewed = status.current;
     const duty = missingDuty(election, reviewed);
@@ -72,7 +77,7 @@ function replaceHosts(
     const host = reviewed;
     while (requests < requestsMax) {
       requests += 1;
-      const response = await askForHandover(status, duty);
+      const response = await askForHandover(status, duty, left.signal);
       if (response === "leaves") return;
       if (response === "stays") {
         requests -= 1;
@@ -94,8 +99,9 @@ function replaceHosts(
 function askForHandover(
   status: HostStatus,
   duty: HostDuty,
+  signal: AbortSignal,
 ): Promise<"leaves" | "stays" | "unknown"> {
-  return status.control({ method: "handOver", args: [duty] }).then(
+  return status.control({ method: "handOver", args: [duty] }, signal).then(
     (isLeaving) => (isLeaving === true ? "leaves" : "stays"),
     (error: unknown) => (isEngineError(error, "UNIMPLEMENTED") ? "stays" : "unknown"),
   );

@@ -403,7 +403,9 @@ export class WriteQueue {
     while (this.#sent.length > 0) this.#retire();
     for (const write of open) {
       if (write.isSettled) continue;
-      if (write.order < this.#passedOrder) write.reject(passedError(write.error as EngineError));
+      // A lock's requests are safe to repeat at any time, and their retries pass each other anyway.
+      const isPassed = write.order < this.#passedOrder && !write.options?.isRepeatable;
+      if (isPassed) write.reject(passedError(write.error as EngineError));
       else this.#waiting.unshift(write);
     }
     this.#state = "sending";

@@ -109,6 +109,16 @@ describe("WriteQueue", () => {
     expect(socket.of("b").options.timeoutMs).toBe(socket.of("a").options.timeoutMs);
   });
 
+  it("resends a repeatable write although a later one may have passed it", async () => {
+    const { socket, tick, put } = setUp();
+    for (const name of "ab") put(name, { isRepeatable: true });
+    await tick();
+    socket.of("b").fail(lost());
+    socket.of("a").fail(unreachable());
+    await tick();
+    expect(socket.names()).toBe("a");
+  });
+
   it("resends only the unapplied writes after a host's death, in order and before newer ones", async () => {
     const { bed, socket, tick, put, putAll } = setUp();
     const puts = await putAll("abcd");

@@ -63,3 +63,14 @@ describe("A holder at rest", () => {
     expect(fs.existsSync(path)).toBe(true);
   });
 });
+
+it("replaces the last holder's record in one step, so that a kill cannot tear it", async () => {
+  const directory = fs.mkdtempSync(`${tmpdir()}/heartbeat-`);
+  const path = `${directory}/holder`;
+  fs.writeFileSync(path, "{}");
+  const { ino } = fs.statSync(path);
+  const setup = { machine: { id: "1", name: "db-1" }, lock: "1".repeat(16), flock: false };
+  const heartbeat = await LockHeartbeat.start(directory, setup);
+  onTestFinished(() => heartbeat.stop().then(() => fs.rmSync(directory, { recursive: true })));
+  expect(fs.statSync(path).ino).not.toBe(ino);
+});
