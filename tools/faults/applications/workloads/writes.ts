@@ -1,4 +1,4 @@
-import type { CallOptions } from "d-engine";
+import type { CallOptions, EngineError } from "d-engine";
 import type { AppProcess, Result } from "../app-process.js";
 import type { Scene } from "../scene.js";
 import { EPOCH_MS } from "../system/timers.js";
@@ -27,6 +27,8 @@ export class Writes {
   readonly acknowledged = new Map<string, number>();
   readonly #scene: Scene;
   readonly #all: Write[] = [];
+  /** For each process, the place of the last write that it gave up while that may have been on its way. */
+  readonly #lastAbandoned = new Map<AppProcess, number>();
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -150,8 +152,16 @@ export class Writes {
     this.#all.push(write);
     process.note(`sends ${tag} (${kind})`);
     const options = kind === "put" || kind === "txn" ? drawBounds(process) : undefined;
-    const limits = { mayFail: () => options !== undefined };
+    const place = this.#all.length;
+    // A write cannot be sent again once a later one may have taken effect.
+    const mayBePassed = () => (this.#lastAbandoned.get(process) ?? 0) > place;
+    const limits = {
+      mayFail: ({ outcome }: EngineError) =>
+        options !== undefined || (outcome === "rejected" && mayBePassed()),
+    };
     write.outcome = (await process.attempt(`${tag} (${kind})`, call(tag, options), limits)).outcome;
+    if (options !== undefined && write.outcome === "unknown")
+      this.#lastAbandoned.set(process, place);
     process.note(`${tag} is ${write.outcome}`);
     if (write.outcome === "done") this.#scene.count("writes");
   }
