@@ -40,6 +40,7 @@ export interface Life {
   readonly startedNs: bigint;
 }
 
+const removedOutput = '"code":"NODE_REMOVED"';
 const startTimeoutMs = 60_000;
 const closeTimeoutMs = 30_000;
 const pollMs = 20;
@@ -123,7 +124,9 @@ export class ChaosCluster {
     // A single node needs no peers, so wait until it is ready.
     const event = this.#options.nodeCount === 1 ? "ready" : "listening";
     await started.waitForEvent(event, startTimeoutMs).catch((error: unknown) => {
-      if (!this.#ending.has(started) && !this.#removed.has(node)) throw error;
+      // This may run before `#onExit` has recorded the removal.
+      const isRemoved = this.#leaving.has(node) && started.output.includes(removedOutput);
+      if (!this.#ending.has(started) && !isRemoved) throw error;
     });
   }
 
@@ -277,7 +280,7 @@ export class ChaosCluster {
 
   /** Whether the node exited because of an expected removal. If so, records it. */
   #endedAsRemoved(node: Host, { output }: NodeProcess, code: number | null): boolean {
-    const reported = code === 6 && output.includes('"code":"NODE_REMOVED"');
+    const reported = code === 6 && output.includes(removedOutput);
     if (!reported || !this.#leaving.has(node)) return false;
     this.#removed.add(node);
     return true;
