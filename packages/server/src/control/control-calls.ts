@@ -90,7 +90,7 @@ export interface EngineStatus {
   readonly adminAddress: string | undefined;
   /** The limits in force, by the names of their settings. */
   readonly limits: Readonly<Record<string, number>>;
-  /** Hashes of the settings that the host was given, by name. Hosts before 0.6.0 omit them. */
+  /** Hashes of the settings that the host was given, by name. An older host omits them. */
   readonly settings?: Readonly<Record<string, string>>;
   /** Whether scheduled backups are on. Older hosts omit it. */
   readonly hasBackups?: boolean;
