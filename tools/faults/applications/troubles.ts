@@ -44,7 +44,10 @@ export class Troubles {
   /** Whether a call of a process may fail. A host that is merely blocked only makes it wait. */
   excuseCall(pid: number, fromMs: number, toMs: number): boolean {
     if (this.#troubledMs(fromMs, toMs, (one) => one.pid === pid) >= ownBlockMsMax) return true;
-    return this.#excuse(fromMs, toMs, ({ kind }) => kind !== "block");
+    // Calls share a request for a lease, so one that has just begun fails with the others.
+    const isOngoing = this.#all.some((one) => one.kind === "suspension" && one.toMs >= toMs);
+    const sinceMs = isOngoing ? Math.min(fromMs, toMs - 2 * harmlessMs) : fromMs;
+    return this.#excuse(sinceMs, toMs, ({ kind }) => kind !== "block");
   }
 
   /** Whether a process may lose a lock or a job. The block or suspension of another is no excuse. */

@@ -341,8 +341,9 @@ export class WriteQueue {
   }
 
   /** Notes that the outcome of a write stays unknown. */
-  #giveUp({ order }: QueuedWrite): void {
-    this.#passedOrder = Math.max(this.#passedOrder, order);
+  #giveUp({ order, options }: QueuedWrite): void {
+    // A lock's request times out early and is sent again, which must not cost the program its writes.
+    if (!options?.isRepeatable) this.#passedOrder = Math.max(this.#passedOrder, order);
     if (this.#target === undefined) this.#strayOrder = Math.max(this.#strayOrder, order);
   }
 

@@ -119,6 +119,17 @@ describe("WriteQueue", () => {
     expect(socket.names()).toBe("a");
   });
 
+  it("resends a write although a repeatable one may have passed it", async () => {
+    const { socket, tick, put } = setUp(false);
+    put("a");
+    put("b", { isRepeatable: true });
+    await tick();
+    socket.of("b").fail(lost());
+    socket.of("a").fail(unreachable());
+    await tick();
+    expect(socket.names()).toBe("a");
+  });
+
   it("resends only the unapplied writes after a host's death, in order and before newer ones", async () => {
     const { bed, socket, tick, put, putAll } = setUp();
     const puts = await putAll("abcd");
