@@ -110,8 +110,9 @@ describe("a restored cluster", () => {
 
     const three = await start(3);
     await three.waitReady({ timeoutMs: 20_000 });
-    await three.client().get("new");
-    const { entries } = await three.client().range("new", { consistency: "eventual" });
-    expect(entries[0]?.createRevision).toBe(tokens[0]);
+    expect(await three.client().getString("new")).toBe("2");
+    // A member that has just started may forward that read, and apply the write only later.
+    const own = () => three.client().range("new", { consistency: "eventual" });
+    await expect.poll(async () => (await own()).entries[0]?.createRevision).toBe(tokens[0]);
   }, 60_000);
 });
