@@ -319,8 +319,8 @@ export const jobsMutations = [
     name: "replay-overtakes-late-step",
     breaks: "other work before a step does not change the winner of a race",
     file: "packages/jobs/src/worker/steps/replay-order.ts",
-    find: "forRival: 10_000",
-    replace: "forRival: 0",
+    find: "forConcurrent: 10_000",
+    replace: "forConcurrent: 0",
     tests: ["packages/jobs/test/pauses.test.ts"],
   },
   {

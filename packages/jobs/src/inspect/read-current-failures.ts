@@ -4,7 +4,7 @@ import { isBackingOff, stepBackoffs } from "../store/backoff.js";
 import type { QueueReader } from "../store/draft.js";
 import { readFailures } from "../store/failure-log.js";
 import { type JobRecord, parse, type StoredJob } from "../store/job-record.js";
-import type { JournalEntry } from "../store/journal-entry.js";
+import type { StepEntry } from "../store/journal-entry.js";
 import { type Failure, failingSince } from "./scan/failure-kind.js";
 
 /** An entry has up to about 30 KB, and a job up to 1,000 steps. */
@@ -45,7 +45,7 @@ function ownFailures(record: JobRecord): Failure[] {
   return [{ error: step === undefined ? error : { ...error, step }, firstAt, lastAt }];
 }
 
-function stepFailures(step: string, lastAt: number, entry: JournalEntry): Failure[] {
+function stepFailures(step: string, lastAt: number, entry: StepEntry): Failure[] {
   const { error: stored, failures = 1, since = lastAt } = entry;
   if (stored === undefined) return [];
   // The stored stack has the lines for the code and the causes already.

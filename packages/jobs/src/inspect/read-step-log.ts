@@ -2,12 +2,19 @@ import type { ChildInfo, StepInfo } from "../api/inspection-types.js";
 import { describeError } from "../api/job-errors.js";
 import { readFailures } from "../store/failure-log.js";
 import { type JobRecord, NEVER, type StoredJob } from "../store/job-record.js";
-import { type JournalEntry, parseEntryKey, type StoredStep } from "../store/journal-entry.js";
+import {
+  type CallFields,
+  parseEntryKey,
+  type StepEntry,
+  type StoredStep,
+} from "../store/journal-entry.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type Children, readJournal } from "../store/read-journal.js";
 
 /** All that is stored about one call. */
-type LoggedStep = JournalEntry & Pick<StoredStep, "result" | "count" | "queue">;
+type LoggedStep = CallFields &
+  Pick<StepEntry, "error" | "failures"> &
+  Pick<StoredStep, "result" | "count" | "queue" | "until">;
 
 const childrenListed = 50;
 
@@ -16,12 +23,13 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
   const { entries, steps, messages, children } = await readJournal(store, job);
   const context = { now: store.now(), finishedAt: job.record.finishedAt };
   const calls = [...new Set([...entries.keys(), ...steps.keys()])].flatMap((key) => {
-    const [entry = {}, stored] = [entries.get(key), steps.get(key)];
-    const { result } = (entry.message === undefined ? stored : messages[entry.message]) ?? {};
-    const step: LoggedStep = { ...entry, ...stored, result };
+    const [entry, stored] = [entries.get(key), steps.get(key)];
+    const message = entry?.kind === "message" ? entry.message : undefined;
+    const { result } = (message === undefined ? stored : messages[message]) ?? {};
+    const step = { ...entry, ...stored, result } as LoggedStep;
     // Other entries say only that a step has started, or that `retry` has forgotten it.
-    if ((stored ?? entry.order ?? entry.until) === undefined) return [];
-    const since = stored === undefined ? entry.since : stored.since;
+    if ((stored ?? step.order ?? step.until) === undefined) return [];
+    const since = stored === undefined ? step.since : stored.since;
     return { key, step, since, time: since ?? step.at ?? 0, revision: stored?.revision ?? 0 };
   });
   const logged = calls

@@ -67,7 +67,7 @@ export interface JobRecord {
   readonly nonce?: string | undefined;
   readonly dedupe?: Dedupe | undefined;
   readonly parent?: Parent | undefined;
-  /** Names the job's children. A failed job keeps it, for a retry. */
+  /** The `familyId`, under the name that releases have stored. A failed job keeps it, for a retry. */
   readonly brood?: string | undefined;
   /** The step whose stored failure has failed the job. */
   readonly failedStep?: string | undefined;
@@ -92,7 +92,7 @@ export interface StoredPause {
 export interface EarlyPause {
   /** The number of steps and waits that the handler had begun. */
   readonly calls: number;
-  /** How long a later run waits for the handler at that point. */
+  /** How long a later run waits for the handler at that point. Releases have stored this name. */
   readonly lingerMs: number;
   /** Whether it has happened there before. */
   readonly isRepeated: boolean;
@@ -202,6 +202,11 @@ export function isPrimeSuspect({ startedLast = 0, excused = 0 }: JobRecord): tru
 /** Several times as fast as a spread that adds properties, in Node.js 20. */
 export function changed(record: JobRecord, fields: Partial<JobRecord>): JobRecord {
   return Object.assign({}, record, fields);
+}
+
+/** Returns the id under which the keys of a job's children are kept, once it has any. */
+export function familyIdOf(record: JobRecord): string | undefined {
+  return record.brood;
 }
 
 /** Whether the end of the job concerns other jobs. */

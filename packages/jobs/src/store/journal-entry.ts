@@ -51,8 +51,14 @@ export type StoredError =
     }
   | { readonly value?: unknown };
 
-/** One call of the handler, such as a step or a sleep. */
-export interface JournalEntry {
+/**
+ * One call of the handler. Its `kind` is not stored, because its key starts with it. The other fields keep
+ * the names under which releases have stored them.
+ */
+export type JournalEntry = StepEntry | WaitEntry | ChildrenEntry;
+
+/** The position of a call among the others, which a replay must reproduce. */
+export interface CallFields {
   /** The position of the outcome in the journal, from 1. There may be gaps. Unset while the call is open. */
   readonly order?: number | undefined;
   /** The `order` of the last outcome before the call, or 0. Unset if `retry` has forgotten the call. */
@@ -65,30 +71,50 @@ export interface JournalEntry {
   readonly isInserted?: true | undefined;
   /** The outermost step whose function made the call. A replay skips the call with that step. */
   readonly within?: string | undefined;
-  /** Set for a step with `attempts` in a job that has had children. */
-  readonly mayUndo?: true | undefined;
   /** When the call began and ended. */
   readonly since?: number | undefined;
   readonly at?: number | undefined;
-  /** The deadline of a wait, or the end of a step's backoff. */
-  readonly until?: number | undefined;
-  /** The number of a step's attempts that have failed, and the last error. */
-  readonly failures?: number | undefined;
-  readonly error?: StoredError | undefined;
   /** Set if the outcome is an exception. */
   readonly threw?: "failure" | "cancellation" | undefined;
+}
+
+/** A call of `step`. Its kind is `failure` once it has failed without the option `attempts`. */
+export interface StepEntry extends CallFields {
+  readonly kind: "step" | "failure";
+  /** The number of attempts that have failed, the last error, and the end of the backoff. */
+  readonly failures?: number | undefined;
+  readonly error?: StoredError | undefined;
+  readonly until?: number | undefined;
   /** The `order` of a failure that was cleared because it left the handler. */
   readonly clearedOrder?: number | undefined;
-  /** How often `retry` has forgotten a success of the step. It is part of the idempotency key. */
+  /** How often `retry` has renewed the idempotency key, of which this number is a part. */
   readonly generation?: number | undefined;
+  /** Set for a step with `attempts` in a job that has had children. */
+  readonly mayUndo?: true | undefined;
+}
+
+/** A call of `sleep`, `waitFor` or `receive`. */
+export interface WaitEntry extends CallFields {
+  readonly kind: "sleep" | "signal" | "message";
+  /** The deadline. */
+  readonly until?: number | undefined;
   /** The index of the message that the call has received. */
   readonly message?: number | undefined;
-  /** A hash of the data of children. */
+}
+
+/** A call of `child` or `children`. */
+export interface ChildrenEntry extends CallFields {
+  readonly kind: "children";
+  /** A hash of the children's data. */
   readonly digest?: string | undefined;
   /** Whether failed children are part of the result, which the handler may have seen before a crash. */
   readonly allSettled?: true | undefined;
   /** Whether the children that have failed are to run again. */
   readonly isRetried?: true | undefined;
+}
+
+export function isStep(entry: JournalEntry | undefined): entry is StepEntry {
+  return entry?.kind === "step" || entry?.kind === "failure";
 }
 
 /** The value of `_running`. It counts only while the attempt with this token holds the job. */
@@ -104,16 +130,25 @@ export interface RunningSteps {
 /** Sets or deletes the entry `KIND/NAME`. The value is JSON. */
 export type EntryWrite = readonly [key: string, value: string | undefined];
 
-/** Returns a `StoredStep` as JSON. `fields` must have `at`, and `result` is JSON already. */
-export function finishedStep(fields: JournalEntry, result: string | undefined): string {
+/** Returns an entry or a `StoredStep` as JSON. `fields` must not be empty, and `result` is JSON already. */
+export function finishedStep(fields: CallFields, result: string | undefined): string {
   // For the usual few numbers, this is several times as fast as `JSON.stringify`.
   let json = "";
   for (const name in fields) {
-    const value = fields[name as keyof JournalEntry];
-    if (value === undefined) continue;
+    const value = fields[name as keyof CallFields];
+    if (value === undefined || name === "kind") continue;
     json += `${json === "" ? "{" : ","}"${name}":${typeof value === "number" ? value : JSON.stringify(value)}`;
   }
   return result === undefined ? `${json}}` : `${json},"result":${result}}`;
+}
+
+export function entryJson({ kind, ...fields }: JournalEntry): string {
+  return JSON.stringify(fields);
+}
+
+/** Turns the parsed value of the key `KIND/NAME` into an entry. */
+export function entryOf(key: string, stored: object): JournalEntry {
+  return Object.assign(stored, { kind: parseEntryKey(key).kind });
 }
 
 /** The key of the failure of a step without `attempts`. `use` counts the earlier uses of its name. */
@@ -128,7 +163,11 @@ export function parseEntryKey(key: string): { kind: CallKind | "failure"; name: 
 }
 
 /** Returns an entry without its outcome and its times, for a call that is to run again. */
+export function reopened<Entry extends JournalEntry>(entry: Entry): Entry;
 export function reopened(entry: JournalEntry): JournalEntry {
-  const { after, lagMs, isConcurrent, isInserted, within, generation, digest } = entry;
-  return { after, lagMs, isConcurrent, isInserted, within, generation, digest };
+  const { after, lagMs, isConcurrent, isInserted, within } = entry;
+  const position = { after, lagMs, isConcurrent, isInserted, within };
+  if (isStep(entry)) return { kind: "step", ...position, generation: entry.generation };
+  if (entry.kind === "children") return { kind: "children", ...position, digest: entry.digest };
+  return { kind: entry.kind, ...position };
 }

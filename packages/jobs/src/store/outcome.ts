@@ -27,7 +27,7 @@ export interface Pause {
   readonly messages: number;
   readonly knowsCancellation: boolean;
   /** For how long the handler may turn out to have been busy with other work. */
-  readonly doubtMs: number;
+  readonly unconfirmedMs: number;
   /** Whether `job.signal` must not abort. */
   readonly keepsSignal: boolean;
 }

@@ -169,7 +169,7 @@ export class QueueChange {
   #pause(
     { id, claim }: ClaimedJob,
     record: JobRecord,
-    { waits: open, doubtMs }: Pause,
+    { waits: open, unconfirmedMs }: Pause,
     failedSteps: readonly string[],
   ): void {
     const { keys } = this.store;
@@ -178,7 +178,7 @@ export class QueueChange {
       return hasFailed ? { ...wait, failedAt: this.store.now() } : wait;
     });
     const runAt = Math.min(...open.map(({ until }) => until));
-    const certainAt = this.store.now() + doubtMs;
+    const certainAt = this.store.now() + unconfirmedMs;
     const key = keys.unconfirmed(claim.entry.worker) + sortable(certainAt) + id;
     if (certainAt < runAt) this.draft.put(key, "");
     const unconfirmed = certainAt < runAt ? keys.relative(key) : undefined;

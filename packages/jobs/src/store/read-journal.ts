@@ -3,7 +3,7 @@ import { numberAt } from "../core/sortable.js";
 import type { QueueReader } from "./draft.js";
 import type { ChildResult, OpenChild } from "./family.js";
 import { EXTENDED, parse, type StoredJob, textOf } from "./job-record.js";
-import type { JournalEntry, StoredStep } from "./journal-entry.js";
+import { entryOf, type JournalEntry, type StoredStep } from "./journal-entry.js";
 import { type Span, spanOf } from "./queue-keys.js";
 
 /** A `StoredStep`, with the revision and the size of its key's value. */
@@ -55,13 +55,13 @@ export async function readJournal(store: QueueReader, job: StoredJob): Promise<L
   await forEach(store, span, (path, record) => {
     const key = path.slice(path.indexOf("/") + 1);
     if (path === "cancel") journal.cancellation = loadedStep(record);
-    else if (path.startsWith("log/")) journal.entries.set(key, parse(record.value));
+    else if (path.startsWith("log/")) journal.entries.set(key, entryOf(key, parse(record.value)));
     else if (path.startsWith("mail/")) journal.messages.push(loadedStep(record));
     else if (path.startsWith("_")) journal.hasOutput = true;
     else {
       const step = loadedStep(record);
       journal.steps.set(key, step);
-      if ("order" in step) journal.entries.set(key, step as JournalEntry);
+      if ("order" in step) journal.entries.set(key, entryOf(key, step));
       hasChildren ||= key.startsWith("children/");
     }
   });

@@ -4,7 +4,14 @@ import type { RetryOptions } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
 import { markOrphans } from "./family.js";
 import type { StoredJob } from "./job-record.js";
-import { type JournalEntry, parseEntryKey, reopened } from "./journal-entry.js";
+import {
+  entryJson,
+  entryOf,
+  isStep,
+  type JournalEntry,
+  parseEntryKey,
+  reopened,
+} from "./journal-entry.js";
 import type { QueueChange } from "./queue-change.js";
 import { type Children, type LoadedJournal, type LoadedStep, readJournal } from "./read-journal.js";
 
@@ -54,9 +61,9 @@ export async function planRewind(
       if (forgotten.has(call)) forget(change, job, call, isNamed);
       // The handler has not acted on a failure that no call has followed.
       else if (isNamed || (hasFailed(call) && !calls.some((other) => isLater(other, call)))) {
-        const isRetried = call.kind === "children" || undefined;
-        const entry: JournalEntry = { ...reopened(call.entry), isRetried };
-        change.draft.put(keys.entry(job.id, call.key), JSON.stringify(entry));
+        const entry = reopened(call.entry);
+        const retried = entry.kind === "children" ? { ...entry, isRetried: true as const } : entry;
+        change.draft.put(keys.entry(job.id, call.key), entryJson(retried));
       }
     }
     if (journal.cancellation !== undefined) change.draft.delete(keys.cancellation(job.id));
@@ -72,7 +79,7 @@ function callsOf({ entries, steps, children }: LoadedJournal): PastCall[] {
       key,
       kind,
       name,
-      entry: entries.get(key) ?? {},
+      entry: entries.get(key) ?? entryOf(key, {}),
       stored: steps.get(key),
       children: own,
     };
@@ -99,8 +106,9 @@ function withLaterCalls(named: readonly PastCall[], calls: readonly PastCall[]):
 /** Programs of 0.4.0 retry a parent whatever it did after a child had failed. Their steps have no `attempts`. */
 function mayUndo(call: PastCall, failed: PastCall): boolean {
   return (
-    (failed.kind === "children" ? call.entry.mayUndo === true : hasEffects(call)) &&
-    isLater(call, failed)
+    (failed.kind === "children"
+      ? isStep(call.entry) && call.entry.mayUndo === true
+      : hasEffects(call)) && isLater(call, failed)
   );
 }
 
@@ -118,7 +126,8 @@ function hasEffects({ kind }: PastCall): boolean {
 /** Whether the handler made `call` after it had got the outcome of `first`. */
 function isLater(call: PastCall, first: PastCall): boolean {
   if (call === first || call.entry.within) return false;
-  const { after, order, clearedOrder, isInserted } = first.entry;
+  const { after, order, isInserted } = first.entry;
+  const clearedOrder = isStep(first.entry) ? first.entry.clearedOrder : undefined;
   if (after !== undefined && call.entry.after !== undefined) {
     const position = isInserted && !call.entry.isInserted ? after : (order ?? clearedOrder);
     return position !== undefined && call.entry.after >= position;
@@ -136,9 +145,10 @@ function hasFailedChild({ children }: PastCall): boolean {
 }
 
 function hasFailed(call: PastCall): boolean {
-  const { order, threw, failures, allSettled } = call.entry;
-  if (order !== undefined) return threw !== undefined && call.kind !== "failure";
-  return failures !== undefined || (!allSettled && hasFailedChild(call));
+  const { entry } = call;
+  if (entry.order !== undefined) return entry.threw !== undefined && entry.kind !== "failure";
+  if (entry.kind === "children") return !entry.allSettled && hasFailedChild(call);
+  return isStep(entry) && entry.failures !== undefined;
 }
 
 function refuseUndone(id: string, failed: PastCall, next: PastCall): EngineError {
@@ -197,7 +207,7 @@ function refuseUnknown(
 function forget(change: QueueChange, job: StoredJob, call: PastCall, isNamed: boolean): void {
   const { store, draft } = change;
   const { key, kind, entry, stored } = call;
-  const generation = (entry.generation ?? 0) + Number(stored !== undefined);
+  const generation = ((isStep(entry) && entry.generation) || 0) + Number(stored !== undefined);
   if (kind === "step" && generation > 0)
     draft.put(store.keys.entry(job.id, key), JSON.stringify({ generation }));
   else draft.delete(store.keys.entry(job.id, key));

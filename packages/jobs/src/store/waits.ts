@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { type ClaimedJob, EXTENDED, NEVER, parse, type StoredJob } from "./job-record.js";
-import { finishedStep, type JournalEntry, STEPS_MAX, type StoredStep } from "./journal-entry.js";
+import { finishedStep, STEPS_MAX, type StepEntry, type StoredStep } from "./journal-entry.js";
 import { refuseOlderWorkers } from "./older-workers.js";
 import type { OpenWait, Pause } from "./outcome.js";
 import type { QueueChange } from "./queue-change.js";
@@ -43,7 +43,7 @@ async function readFailedSteps(
   return names.filter((name, at) => {
     const written = latest.get(`step/${name}`);
     const value = written === undefined ? stored[at] : Buffer.from(written);
-    return value !== undefined && parse<JournalEntry>(value).error !== undefined;
+    return value !== undefined && parse<StepEntry>(value).error !== undefined;
   });
 }
 
@@ -163,7 +163,7 @@ export async function runNow(
       draft.put(key, finishedStep({ since: stored?.since, at: store.now() }, undefined));
     } else {
       const key = store.keys.entry(job.id, `step/${name}`);
-      const entry = await change.value<JournalEntry>(key);
+      const entry = await change.value<StepEntry>(key);
       if (entry !== undefined) draft.put(key, JSON.stringify({ ...entry, until: undefined }));
     }
   }

@@ -54,8 +54,8 @@ export class PauseMonitor {
   }
 
   /** Called when a paused run has given up its slot. */
-  onPaused(doubtMs: number): void {
-    this.#confirmAt(this.#setup.store.now() + doubtMs);
+  onPaused(unconfirmedMs: number): void {
+    this.#confirmAt(this.#setup.store.now() + unconfirmedMs);
     if (this.#continued.size > 0) this.#chores.resume.request();
   }
 

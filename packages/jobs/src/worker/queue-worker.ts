@@ -487,7 +487,7 @@ export class QueueWorker<Data> implements Worker {
     this.#setup.handlers.release?.(job);
     if (job.claim.isSuspect) this.#suspects.onEnded(job);
     const outcome = job.outcome!;
-    if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.doubtMs);
+    if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.unconfirmedMs);
     if (ending === "recorded" && outcome.kind !== "released") {
       const startedAt = Math.max(job.claim.job.claim.entry.startedAt, job.claim.since ?? 0);
       const endedAt = at ?? this.#store.now();

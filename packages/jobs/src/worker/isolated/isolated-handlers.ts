@@ -90,8 +90,8 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
       if (end.kind === "parked") {
         // Parking aborts the signal, which must not end the runner.
         runner.release();
-        const untilMs = this.#setup.clock.nowMs() + end.pause.doubtMs;
-        runner.doubtUntilMs = Math.max(runner.doubtUntilMs, untilMs);
+        const untilMs = this.#setup.clock.nowMs() + end.pause.unconfirmedMs;
+        runner.unconfirmedUntilMs = Math.max(runner.unconfirmedUntilMs, untilMs);
         return attempt.park(end.pause);
       }
       hasWrites = end.hasWrites && !attempt.isOver;
@@ -112,7 +112,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
 
   #enterIdle(runner: Runner): void {
     const { clock } = this.#setup;
-    const idleMs = Math.max(IDLE_MS_MAX, runner.doubtUntilMs - clock.nowMs());
+    const idleMs = Math.max(IDLE_MS_MAX, runner.unconfirmedUntilMs - clock.nowMs());
     const timer = clock.setTimer(idleMs, () => this.#retire(runner));
     this.#idle.set(runner, timer);
     this.#wakeWaiting();
@@ -170,7 +170,8 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
       onMisuse: (id, message) => this.#host?.reports.misuse(id, message),
       onContinued: (run, earlyPause) => this.#host?.pauses.onContinued(run, earlyPause),
       onEnding: (error) => {
-        if (this.#setup.clock.nowMs() < runner.doubtUntilMs) this.#host?.pauses.onHandlersLost();
+        if (this.#setup.clock.nowMs() < runner.unconfirmedUntilMs)
+          this.#host?.pauses.onHandlersLost();
         if (this.#leaveIdle(runner)) this.#host?.reports.trouble("between two jobs", error);
       },
       onExit: () => {
@@ -186,7 +187,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
 
   #retire(runner: Runner): void {
     this.#leaveIdle(runner);
-    runner.doubtUntilMs = Number.NEGATIVE_INFINITY;
+    runner.unconfirmedUntilMs = Number.NEGATIVE_INFINITY;
     runner.end(closedError());
   }
 

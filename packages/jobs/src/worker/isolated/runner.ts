@@ -43,7 +43,7 @@ export class Runner {
   /** Rejects if the file provides no handler. */
   readonly loaded: Promise<void>;
   /** Until this time, the handler of a job that it has paused may turn out to be still at work. */
-  doubtUntilMs = Number.NEGATIVE_INFINITY;
+  unconfirmedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #setup: RunnerSetup;
   readonly #listener: RunnerListener;
   readonly #launched: Launched;

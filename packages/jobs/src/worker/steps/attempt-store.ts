@@ -13,6 +13,7 @@ import {
   type ClaimedJob,
   changed,
   EXTENDED,
+  familyIdOf,
   parse,
 } from "../../store/job-record.js";
 import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
@@ -329,8 +330,9 @@ export class AttemptStore implements StepStore {
       });
     };
     const { result, record } = await commit().catch(ifFull(inFullStore));
-    // Changes may overlap, and a brood is never taken back.
-    if (this.#job.record.brood === undefined) this.#attempt.claim.job = { id, record, claim };
+    // Changes may overlap, and the response of an earlier one must not take the children's id away.
+    if (familyIdOf(record) !== undefined || familyIdOf(this.#job.record) === undefined)
+      this.#attempt.claim.job = { id, record, claim };
     return result;
   }
 

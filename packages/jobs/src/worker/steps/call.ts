@@ -1,20 +1,20 @@
 import type { LazySignal } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
-import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
+import type { CallKind, JournalEntry, StepEntry } from "../../store/journal-entry.js";
 import { Awaited } from "./awaited.js";
 
 /** What a call or a handler returns or throws. */
 export type Ended = { readonly value: unknown } | { readonly error: unknown };
 
 /** One call of `step`, `sleep`, `waitFor`, `receive` or `children`, in one run of a handler. */
-export class Call {
+export class Call<Entry extends JournalEntry = JournalEntry> {
   readonly kind: CallKind;
   readonly name: string;
   readonly promise: Awaited<unknown>;
   /** The key of its entry. Empty until the journal is loaded. */
   key = "";
-  entry: JournalEntry;
+  entry: Entry;
   /** Whether an earlier run has stored the entry. */
   isKnown = false;
   /** Whether this run has given the call its order. */
@@ -34,7 +34,7 @@ export class Call {
   /** The signal of a step's latest attempt. */
   signal: LazySignal | undefined;
 
-  constructor(kind: CallKind, name: string, entry: JournalEntry, onAwaited: (call: Call) => void) {
+  constructor(kind: CallKind, name: string, entry: Entry, onAwaited: (call: Call) => void) {
     this.kind = kind;
     this.name = name;
     this.entry = entry;
@@ -45,10 +45,12 @@ export class Call {
   }
 
   /** Replaces the entry, since the journal may hold the old one. */
-  update(fields: JournalEntry): void {
+  update(fields: Partial<Entry>): void {
     this.entry = Object.assign({}, this.entry, fields);
   }
 }
+
+export type StepCall = Call<StepEntry>;
 
 /** The error for a misuse of steps, which a retry would only repeat. */
 export function refused(message: string): EngineError {

@@ -6,6 +6,7 @@ import type { JobOptions } from "../../api/job-types.js";
 import type { NewChildren } from "../../store/add-children.js";
 import type { ChildResult } from "../../store/family.js";
 import { NEVER } from "../../store/job-record.js";
+import type { ChildrenEntry } from "../../store/journal-entry.js";
 import { prepareJob, rulesOfQueues } from "../../store/prepare-job.js";
 import type { Children } from "../../store/read-journal.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
@@ -21,13 +22,15 @@ export interface ChildrenArguments {
   readonly check: () => void;
 }
 
+type ChildrenCall = Call<ChildrenEntry>;
+
 /** A parent checks a full queue again after a quarter of the time that it has waited, within these. */
 const fullQueuePollMs = { min: 250, max: 30_000 };
 
 /** Adds the children that an earlier run has not, and waits for them all. */
 export async function reachChildren(
   run: HandlerRun,
-  call: Call,
+  call: ChildrenCall,
   given: ChildrenArguments,
 ): Promise<void> {
   const stored = run.journal.loaded.steps.get(call.key);
@@ -72,7 +75,11 @@ async function reload({ journal, port }: HandlerRun, { name }: Call): Promise<vo
 }
 
 /** After a retry of the parent, runs the children again that had failed or were suspended. */
-async function retryChildren(run: HandlerRun, call: Call, given: ChildrenArguments): Promise<void> {
+async function retryChildren(
+  run: HandlerRun,
+  call: ChildrenCall,
+  given: ChildrenArguments,
+): Promise<void> {
   const { open, ended } = childrenOf(run, call);
   const indexes: number[] = [];
   for (const [index, { isSuspended }] of open) if (isSuspended) indexes.push(index);
@@ -92,7 +99,11 @@ async function retryChildren(run: HandlerRun, call: Call, given: ChildrenArgumen
   await reload(run, call);
 }
 
-async function addMissing(run: HandlerRun, call: Call, given: ChildrenArguments): Promise<void> {
+async function addMissing(
+  run: HandlerRun,
+  call: ChildrenCall,
+  given: ChildrenArguments,
+): Promise<void> {
   for (;;) {
     const { open, ended } = childrenOf(run, call);
     const missing = [...given.jobs.keys()].filter((index) => !open.has(index) && !ended.has(index));
@@ -111,7 +122,7 @@ async function addMissing(run: HandlerRun, call: Call, given: ChildrenArguments)
 
 function prepare(
   run: HandlerRun,
-  call: Call,
+  call: ChildrenCall,
   given: ChildrenArguments,
   indexes: readonly number[],
 ): NewChildren {
@@ -151,7 +162,7 @@ function digestOf({ jobs }: ChildrenArguments): string | undefined {
   return hash.digest("base64url").slice(0, 22);
 }
 
-function changedList(call: Call, given: ChildrenArguments, count: number): Error {
+function changedList(call: ChildrenCall, given: ChildrenArguments, count: number): Error {
   const how =
     count === given.jobs?.length
       ? "the data differs from that of an earlier run"

@@ -23,7 +23,7 @@ export interface RunMemory {
   /** The failures for which a replayed error will not do. */
   readonly needsOriginal: Set<string>;
   /** Whether the handler is known to do other work while it seems to wait. */
-  readonly lingers?: true;
+  readonly hasOtherWork?: true;
   readonly check?: ReplayCheck | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface RunSetup {
 }
 
 /** A handler that has ended waits this long for its running steps, so that their results are stored. */
-const stragglersMs = 30_000;
+const runningStepsMsMax = 30_000;
 /** Work beside other calls may have begun at any time. It is assumed to have taken at most this long. */
 const concurrentLagMsMax = 60_000;
 
@@ -103,7 +103,7 @@ export class HandlerRun {
     this.task = setup.task;
     this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
     this.check = port.settings.checkReplay ? new ReplayCheck(this.memory.check) : undefined;
-    this.pauser = new Pauser(port, this.memory.lingers === true, () => this.advanceSoon());
+    this.pauser = new Pauser(port, this.memory.hasOtherWork === true, () => this.advanceSoon());
     this.#isReacting = setup.isStarting;
     this.#reactedMs = setup.startedMs;
     port.onNotice = () => this.#onNotice();
@@ -137,7 +137,7 @@ export class HandlerRun {
     const call = new Call(
       kind,
       name,
-      this.#newEntry(this.working.stepOf(enclosure)),
+      this.#newEntry(kind, this.working.stepOf(enclosure)),
       this.#onAwaited,
     );
     call.enclosure = enclosure;
@@ -167,7 +167,7 @@ export class HandlerRun {
   /** Resolves when a call may have effects. Returns `undefined` if it may at once. */
   admit(call: Call): Promise<void> | undefined {
     const mustWait = this.#scheduler.mustGate(call);
-    if (mustWait || this.#followsFailure || !this.journal.isSaved || isLateRival(call))
+    if (mustWait || this.#followsFailure || !this.journal.isSaved || isLateConcurrent(call))
       return this.#admitLater(call, mustWait);
     this.port.throwIfAborted();
     return undefined;
@@ -178,7 +178,7 @@ export class HandlerRun {
     if (this.state !== "running") return this.#unwind(wait.call);
     this.waits ??= new OpenWaits(this, this.#loadedAt);
     this.waits.add(wait, this.isStale);
-    this.#noteRivals(wait.call);
+    this.#storeConcurrentCalls(wait.call);
   }
 
   /** Suspends the work of a call until a deadline. The job may pause meanwhile. */
@@ -213,7 +213,11 @@ export class HandlerRun {
   }
 
   /** Appends an outcome to the journal. */
-  record(call: Call, fields: JournalEntry, outcome: Ended): void {
+  record<Entry extends JournalEntry>(
+    call: Call<Entry>,
+    fields: Partial<Entry>,
+    outcome: Ended,
+  ): void {
     call.update(fields);
     this.enqueue(call, fields.at ?? this.now());
     this.journal.set(call.key, call.entry);
@@ -223,7 +227,7 @@ export class HandlerRun {
   /** Lets the handler have the outcome of a queued call, in its turn. */
   settle(call: Call, outcome: Ended): void {
     call.outcome = outcome;
-    if (call.key.startsWith("failure/")) this.failed.push(call);
+    if (call.entry.kind === "failure") this.failed.push(call);
     this.#rest(call);
     if (call.entry.within) this.#resolve(call, outcome);
     else if (this.state === "abandoned") this.#unwind(call);
@@ -276,7 +280,7 @@ export class HandlerRun {
     const [onTaken, isReacting, reactedMs] = [this.#onTaken!, this.#isReacting, this.#reactedMs];
     this.#onTaken = undefined;
     // Work from before the offer may have ended just now.
-    if (!isReacting && this.pauser.lingerMs === 0) return this.restart({ lingers: true });
+    if (!isReacting && this.pauser.restMs === 0) return this.restart({ hasOtherWork: true });
     onTaken();
     [this.#isReacting, this.#reactedMs] = [isReacting, reactedMs];
   }
@@ -305,7 +309,7 @@ export class HandlerRun {
   }
 
   /** Abandons the run and calls the handler again. */
-  restart(more?: Pick<RunMemory, "lingers">): void {
+  restart(more?: Pick<RunMemory, "hasOtherWork">): void {
     this.leave("abandoned");
     this.#conclude(() => ({ ...this.memory, ...more, check: this.check }));
   }
@@ -320,9 +324,9 @@ export class HandlerRun {
     for (const call of this.open) if (!this.busy.has(call)) this.#unwind(call);
   }
 
-  #newEntry(within: string | undefined): JournalEntry {
+  #newEntry(kind: CallKind, within: string | undefined): JournalEntry {
     const isConcurrent = (this.open.size > 0 && !within) || undefined;
-    const entry = { after: this.order?.last ?? 0, since: this.now(), isConcurrent };
+    const entry = { kind, after: this.order?.last ?? 0, since: this.now(), isConcurrent };
     if (within) return { ...entry, lagMs: 0, within };
     if (this.#isReacting) return entry;
     const nowMs = this.port.clock.nowMs();
@@ -370,7 +374,7 @@ export class HandlerRun {
       if (this.state !== "running") this.#unwind(call);
       await new Promise<void>((resolve) => this.gated.set(call, resolve));
     }
-    this.#noteRivals(call);
+    this.#storeConcurrentCalls(call);
     // After a crash in this call, the failure must not look like one that the handler has let through.
     if (this.#followsFailure && !call.isKnown) this.journal.set(call.key, call.entry);
     if (call.entry.after === this.order.last) this.#followsFailure = false;
@@ -380,8 +384,8 @@ export class HandlerRun {
   }
 
   /** A replay must know about a call that came late, or the calls beside it could overtake it. */
-  #noteRivals(call: Call): void {
-    if (!isLateRival(call)) return;
+  #storeConcurrentCalls(call: Call): void {
+    if (!isLateConcurrent(call)) return;
     for (const { key, entry } of this.open) {
       const isNoted = key === "" || this.journal.loaded.entries.get(key)?.isConcurrent;
       if (!isNoted && entry.order === undefined) this.journal.set(key, entry);
@@ -470,7 +474,7 @@ export class HandlerRun {
         const idle = new Promise<void>((resolve) => {
           this.#onIdle = resolve;
         });
-        await settlesWithin(port.clock, idle, stragglersMs);
+        await settlesWithin(port.clock, idle, runningStepsMsMax);
       }
       if (this.journal === undefined) await this.#load();
       const next = decide();
@@ -489,10 +493,10 @@ export class HandlerRun {
 
 const settled = Promise.resolve();
 
-function isLateRival({ entry, isKnown }: Call): boolean {
+function isLateConcurrent({ entry, isKnown }: Call): boolean {
   return entry.isConcurrent === true && entry.lagMs !== undefined && !isKnown;
 }
 
-function isFinalFailure({ entry, key }: Call): boolean {
-  return entry.threw === "failure" && !key.startsWith("failure/");
+function isFinalFailure({ entry }: Call): boolean {
+  return entry.threw === "failure" && entry.kind !== "failure";
 }

@@ -1,13 +1,16 @@
 import { invariant } from "@d-engine/core";
 import {
   type EntryWrite,
+  entryJson,
   failureKey,
+  isStep,
   type JournalEntry,
   STEPS_MAX,
+  type StepEntry,
 } from "../../store/journal-entry.js";
 import type { LoadedJournal } from "../../store/read-journal.js";
 import type { StepStore } from "./attempt-port.js";
-import { type Call, refused } from "./call.js";
+import { type Call, refused, type StepCall } from "./call.js";
 
 /** The results and errors of all steps of a job. */
 const bytesMax = 16 * 1_048_576;
@@ -38,11 +41,13 @@ export class Journal {
   constructor(loaded: LoadedJournal, store: StepStore) {
     this.loaded = loaded;
     this.#store = store;
-    for (const [key, { order = 0, after, clearedOrder = 0, threw, error }] of loaded.entries) {
+    for (const [key, entry] of loaded.entries) {
+      const { order = 0, after, threw } = entry;
+      const { clearedOrder = 0, error } = isStep(entry) ? entry : {};
       this.#lastOrder = Math.max(this.#lastOrder, order, after ?? 0, clearedOrder);
       this.hasCanceled ||= threw === "cancellation";
       if (error !== undefined) this.#bytes += JSON.stringify(error).length;
-      if (key.startsWith("failure/")) this.#caught += 1;
+      if (entry.kind === "failure") this.#caught += 1;
       else if (after !== undefined) this.#counted.add(key);
     }
     let isOrderedByTime = false;
@@ -88,7 +93,7 @@ export class Journal {
 
   /** Called when the handler gets a call's outcome. */
   detach({ key, name, entry }: Call): void {
-    const hasFailed = key.startsWith("failure/");
+    const hasFailed = entry.kind === "failure";
     if (hasFailed) this.#failedUses.set(name, (this.#failedUses.get(name) ?? 0) + 1);
     const isReusable = hasFailed || entry.within || entry.order === undefined;
     if (isReusable && key !== "") this.#names.delete(name);
@@ -110,15 +115,16 @@ export class Journal {
   }
 
   /** Moves a step without `attempts` to the key for its failure, which leaves its name free. */
-  moveToFailure(call: Call): void {
+  moveToFailure(call: StepCall): void {
     if (++this.#caught > caughtMax) {
       const what = `the handler has caught ${caughtMax} failures of steps, which is the limit`;
       throw refused(`${what}; give step ${JSON.stringify(call.name)} the option attempts`);
     }
     const { generation } = call.entry;
     if (this.loaded.entries.has(call.key))
-      this.set(call.key, generation ? { generation } : undefined);
+      this.set(call.key, generation ? { kind: "step", generation } : undefined);
     call.key = this.#failureKey(call.name);
+    call.update({ kind: "failure" });
   }
 
   /** Deletes the stored failures of a step, from its current use or from its first. */
@@ -127,6 +133,11 @@ export class Journal {
     const first = from === "first" ? 0 : this.failedUses(name);
     for (let use = first; entries.has(failureKey(name, use)); use++)
       this.set(failureKey(name, use), undefined);
+  }
+
+  step(key: string): StepEntry | undefined {
+    const entry = this.loaded.entries.get(key);
+    return isStep(entry) ? entry : undefined;
   }
 
   failedUses(name: string): number {
@@ -160,7 +171,7 @@ export class Journal {
   /** Returns the unsaved entries for the pause to write, or `undefined` if they need a `flush`. */
   takeForPause(): EntryWrite[] | undefined {
     if (this.isWriting || this.#unsaved.size > entriesWithPauseMax) return undefined;
-    const hasError = [...this.#unsaved].some((key) => this.loaded.entries.get(key)?.error);
+    const hasError = [...this.#unsaved].some((key) => this.step(key)?.error);
     return hasError ? undefined : this.#takeUnsaved();
   }
 
@@ -173,10 +184,10 @@ export class Journal {
 
   #takeUnsaved(): EntryWrite[] {
     const { entries } = this.loaded;
-    const writes = Array.from(
-      this.#unsaved,
-      (key) => [key, JSON.stringify(entries.get(key))] as const,
-    );
+    const writes = Array.from(this.#unsaved, (key): EntryWrite => {
+      const entry = entries.get(key);
+      return [key, entry && entryJson(entry)];
+    });
     this.#unsaved.clear();
     return writes;
   }

@@ -59,7 +59,8 @@ export class OpenWaits {
     this.#host = host;
     this.#checkedAt = loadedAt;
     this.receivers = new Receivers(host.task);
-    for (const { message } of entries.values()) this.#received.add(message);
+    for (const entry of entries.values())
+      if (entry.kind === "message") this.#received.add(entry.message);
     this.#addMessages(messages.splice(0), loadedAt);
   }
 

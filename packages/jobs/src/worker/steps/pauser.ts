@@ -9,16 +9,16 @@ import { describeWait, isBlocking, type Wait } from "./open-waits.js";
  * If a worker ends this soon after a pause, another replays the job. A handler that has awaited one
  * call at a time is hardly ever busy with other work.
  */
-const doubtMs = { sequential: 2_000, concurrent: 300_000, rechecked: 30_000 };
+const unconfirmedMs = { sequential: 2_000, concurrent: 300_000, rechecked: 30_000 };
 /** The least and the most time that a run waits where an earlier run has paused too early. */
-const lingerMs = { min: 1_000, max: 86_400_000 };
+const restMs = { min: 1_000, max: 86_400_000 };
 
 /** Pauses a run whose handler has come to rest, and undoes that if it has not (rule: early-pause). */
 export class Pauser {
   /** The number of calls that the handler has made. */
   calls = 0;
   readonly #port: AttemptPort;
-  readonly #lingers: boolean;
+  readonly #hasOtherWork: boolean;
   readonly #onRested: () => void;
   /** For how long the handler has made no call and got no outcome. 0 stands for one event-loop iteration. */
   #restedMs = -1;
@@ -26,17 +26,17 @@ export class Pauser {
   /** Set from the pause until the handler continues. `unneeded` are the waits that it did not await. */
   #paused: { readonly atMs: number; readonly unneeded: readonly Wait[] } | undefined;
 
-  constructor(port: AttemptPort, lingers: boolean, onRested: () => void) {
+  constructor(port: AttemptPort, hasOtherWork: boolean, onRested: () => void) {
     this.#port = port;
-    this.#lingers = lingers;
+    this.#hasOtherWork = hasOtherWork;
     this.#onRested = onRested;
   }
 
   /** How long the handler must have rested before the job pauses here. */
-  get lingerMs(): number {
+  get restMs(): number {
     const { earlyPause, timeoutMs = Number.POSITIVE_INFINITY } = this.#port.terms;
     const isKnown = earlyPause !== undefined && this.calls <= earlyPause.calls;
-    const ms = isKnown ? earlyPause.lingerMs : this.#lingers ? lingerMs.min : 0;
+    const ms = isKnown ? earlyPause.lingerMs : this.#hasOtherWork ? restMs.min : 0;
     return Math.min(ms, 0.9 * timeoutMs);
   }
 
@@ -70,7 +70,7 @@ export class Pauser {
     const isSequential = waits.every(
       ({ call }) => !call.entry.isConcurrent && call.promise.resumesFunction,
     );
-    const doubt = isSequential ? "sequential" : isRechecked ? "rechecked" : "concurrent";
+    const shape = isSequential ? "sequential" : isRechecked ? "rechecked" : "concurrent";
     if (waits.length > 0)
       this.#paused = {
         atMs: port.clock.nowMs(),
@@ -82,7 +82,7 @@ export class Pauser {
       entries,
       messages: journal.messages.length,
       knowsCancellation: journal.cancellation !== undefined,
-      doubtMs: doubtMs[doubt],
+      unconfirmedMs: unconfirmedMs[shape],
       // The abort itself may be what makes the handler continue.
       keepsSignal: waits.length > 0 && earlyPause?.calls === this.calls && earlyPause.isRepeated,
     });
@@ -97,14 +97,14 @@ export class Pauser {
   onContinued(): void {
     if (this.#paused === undefined) return;
     const port = this.#port;
-    const tookMs = this.lingerMs + port.clock.nowMs() - this.#paused.atMs;
+    const tookMs = this.restMs + port.clock.nowMs() - this.#paused.atMs;
     this.#paused = undefined;
     port.warn(
       "its handler continued after the job had paused, so it starts again; while a wait is open, do all other work in steps",
     );
     port.resume({
       calls: this.calls,
-      lingerMs: Math.ceil(Math.min(lingerMs.max, Math.max(lingerMs.min, 2 * tookMs))),
+      lingerMs: Math.ceil(Math.min(restMs.max, Math.max(restMs.min, 2 * tookMs))),
       isRepeated: port.terms.earlyPause?.calls === this.calls,
     });
   }

@@ -2,7 +2,7 @@ import { LazySignal } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import type { StepContext, StepOptions } from "../../api/handler-types.js";
 import { isTracing, startStepSpan } from "../../api/trace-spans.js";
-import type { Call } from "./call.js";
+import type { StepCall } from "./call.js";
 import { trackingCallbacks } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import { LazyStepContext } from "./step-context.js";
@@ -18,7 +18,11 @@ export interface StepArguments {
 const firstHasDefault = /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/;
 
 /** Calls the step's function once. */
-export async function perform(run: HandlerRun, call: Call, step: StepArguments): Promise<unknown> {
+export async function perform(
+  run: HandlerRun,
+  call: StepCall,
+  step: StepArguments,
+): Promise<unknown> {
   const { port, journal } = run;
   const { name } = call;
   const hasAttempts = step.options?.attempts ?? port.settings.stepDefaults?.attempts;

@@ -1,4 +1,4 @@
-import { parse, type StoredJob } from "../../store/job-record.js";
+import { familyIdOf, parse, type StoredJob } from "../../store/job-record.js";
 import type { StoredStep } from "../../store/journal-entry.js";
 import type { QueueStore } from "../../store/queue-store.js";
 import { loadedStep, readChildren, readMessages } from "../../store/read-journal.js";
@@ -28,7 +28,7 @@ export async function readNews(
     return record && loadedStep(record);
   });
   const children = await readEach(wanted.children, async (step) => {
-    const prefix = keys.children(job.record.brood!, step);
+    const prefix = keys.children(familyIdOf(job.record)!, step);
     if ((await store.read({ prefix }, { countOnly: true })).count > 0) return undefined;
     return (await readChildren(store, job, step)).get(step);
   });

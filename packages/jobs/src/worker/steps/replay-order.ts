@@ -2,7 +2,7 @@ import type { JournalEntry } from "../../store/journal-entry.js";
 import type { Call } from "./call.js";
 
 /** How long a replay waits for a call that the handler has not made, on top of the time that it once took. */
-const patienceMs = { usual: 1_000, forRival: 10_000 };
+const patienceMs = { usual: 1_000, forConcurrent: 10_000 };
 
 /**
  * Decides which outcome the handler gets next (rule: one-order).
@@ -75,10 +75,10 @@ export class ReplayOrder {
     let longestMs = 0;
     for (const other of this.#lackingBefore(call)) {
       const isLate = other.lagMs !== undefined;
-      const isRival = areRivals(call, other);
+      const isConcurrent = wereOpenTogether(call, other);
       // If both followed other work, that work may end in another order this time.
-      if (!isRival && !this.#isStrict && !(isLate && call.entry.lagMs !== undefined)) continue;
-      const extraMs = isRival && isLate ? patienceMs.forRival : patienceMs.usual;
+      if (!isConcurrent && !this.#isStrict && !(isLate && call.entry.lagMs !== undefined)) continue;
+      const extraMs = isConcurrent && isLate ? patienceMs.forConcurrent : patienceMs.usual;
       const ms = 2 * (other.lagMs ?? 0) + Math.min(extraMs, this.#patienceMsMax);
       longestMs = Math.max(longestMs, ms);
     }
@@ -110,6 +110,6 @@ export class ReplayOrder {
 }
 
 /** Whether the two calls were open at the same time. */
-function areRivals({ isKnown, entry }: Call, missing: JournalEntry): boolean {
+function wereOpenTogether({ isKnown, entry }: Call, missing: JournalEntry): boolean {
   return isKnown && missing.isConcurrent === true && entry.after! <= missing.after!;
 }

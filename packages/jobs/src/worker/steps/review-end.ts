@@ -34,7 +34,7 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
 function blame(run: HandlerRun, thrown: unknown, isPrompt: boolean): void {
   const replaced = isPrompt && run.lastDelivered === run.lastFailed ? run.lastFailed : undefined;
   const name = failedStepOf(thrown) ?? (escapedIn(run, thrown, isPrompt)[0] ?? replaced)?.name;
-  const entry = name === undefined ? undefined : run.journal.loaded.entries.get(`step/${name}`);
+  const entry = name === undefined ? undefined : run.journal.step(`step/${name}`);
   run.port.observe({ kind: "blamed", name, attempt: entry?.failures });
 }
 
@@ -46,7 +46,7 @@ function warnOfUnguardedRetry({ journal, port }: HandlerRun, step: string | unde
   const later = [...entries].filter(
     ([key, { after = 0 }]) => after >= order && /^(?:step|children)\//.test(key),
   );
-  if (later.length === 0 || later.some(([, { mayUndo }]) => mayUndo)) return;
+  if (later.length === 0 || later.some(([key]) => journal.step(key)?.mayUndo)) return;
   port.warn(
     `a retry would run the children of ${JSON.stringify(step)} again, although other steps have run since ` +
       "they failed; if those steps undo work, give them the option attempts",
@@ -67,7 +67,7 @@ function endOfCancellation(run: HandlerRun, cause: unknown): unknown {
  */
 export function asksForOriginal(run: HandlerRun, hasThrown = false): boolean {
   const { lastDelivered: call, memory, order } = run;
-  if (order.missing.size === 0 || !call?.key.startsWith("failure/")) return false;
+  if (order.missing.size === 0 || call?.entry.kind !== "failure") return false;
   // Otherwise a deploy has changed the path, and the step must not run again.
   if (!call.isMisread && !hasThrown) return false;
   const isCopy = !call.isFresh && !memory.needsOriginal.has(call.key);
@@ -147,7 +147,7 @@ function hasOutcome({ journal }: HandlerRun, name: string): boolean {
 
 function clear(run: HandlerRun, name: string): void {
   const { journal } = run;
-  const first = journal.loaded.entries.get(failureKey(name, 0));
+  const first = journal.step(failureKey(name, 0));
   journal.clearFailures(name, "first");
   // The open entry shows that the handler has dealt with earlier failures, and `retry` can name it.
   if (first !== undefined && journal.loaded.entries.size > 0 && !hasOutcome(run, name))

@@ -11,7 +11,7 @@ import {
 import type { Job, JobHandler, WaitForOptions } from "../../api/handler-types.js";
 import { describeError } from "../../api/job-errors.js";
 import { NEVER } from "../../store/job-record.js";
-import type { CallKind } from "../../store/journal-entry.js";
+import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
 import { storableJson } from "../../store/prepare-job.js";
 import type { AttemptPort, Write } from "./attempt-port.js";
 import type { Call, Ended } from "./call.js";
@@ -90,15 +90,15 @@ class Invocation<Data> implements RunSetup {
     new Invocation(this.port, this.#handler, this.#settle, memory).start();
   }
 
-  begin<Given>(
-    kind: CallKind,
+  begin<Entry extends JournalEntry, Given>(
+    kind: CallKind & Entry["kind"],
     name: string,
-    reach: (run: HandlerRun, call: Call, given: Given) => Promise<void> | void,
+    reach: (run: HandlerRun, call: Call<Entry>, given: Given) => Promise<void> | void,
     given: Given,
   ): Promise<never> {
     this.#run ??= new HandlerRun(this);
     const run = this.#run;
-    return run.begin(kind, name, (call) => reach(run, call, given));
+    return run.begin(kind, name, (call) => reach(run, call as Call<Entry>, given));
   }
 
   emit(value: unknown, step?: StepAttempt): void {

@@ -4,17 +4,21 @@ import { describeError, isPermanent, isRetryLater, StepFailedError } from "../..
 import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.js";
 import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
-import { type Call, type Ended, refused, refusing } from "./call.js";
+import { type Ended, refused, refusing, type StepCall } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { perform, type StepArguments } from "./perform-step.js";
 import { replayError, replayWatchedError, storeError } from "./stored-error.js";
 import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
 /** Replays the outcome of a step, or runs the step until it has one. */
-export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Promise<void> | void {
+export function reachStep(
+  run: HandlerRun,
+  call: StepCall,
+  step: StepArguments,
+): Promise<void> | void {
   const { key, entry } = call;
   const stored = run.journal.loaded.steps.get(key);
-  if (key.startsWith("failure/")) return replayFailure(run, call, step);
+  if (entry.kind === "failure") return replayFailure(run, call, step);
   if (entry.threw !== undefined) return run.replay(call, finalFailure(call));
   if (entry.order !== undefined) return run.replay(call, { value: stored!.result });
   if (stored === undefined) {
@@ -28,7 +32,7 @@ export function reachStep(run: HandlerRun, call: Call, step: StepArguments): Pro
   return run.wait({ call, kind: "backoff", until: end.at, end, onEnd });
 }
 
-async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Promise<void> {
+async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments): Promise<void> {
   const attempts = step.options?.attempts ?? run.port.settings.stepDefaults?.attempts ?? undefined;
   if (attempts !== undefined && run.port.notices.hasOlderWorkers)
     await outlastOlderWorkers(run, call);
@@ -63,7 +67,7 @@ async function runAttempts(run: HandlerRun, call: Call, step: StepArguments): Pr
   }
 }
 
-async function save(run: HandlerRun, call: Call, step: StepArguments, returned: unknown) {
+async function save(run: HandlerRun, call: StepCall, step: StepArguments, returned: unknown) {
   const { name } = call;
   const json = resultJson(returned, name);
   const bytes = json === undefined ? 0 : Buffer.byteLength(json);
@@ -97,7 +101,7 @@ async function save(run: HandlerRun, call: Call, step: StepArguments, returned: 
 }
 
 /** Gives the handler the original error of a step without `attempts`. */
-function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
+function failAtOnce(run: HandlerRun, call: StepCall, thrown: unknown): void {
   // The outer step stores its own outcome.
   if (call.entry.within) return run.settle(call, { error: thrown });
   const error = storeError(thrown);
@@ -114,7 +118,7 @@ function failAtOnce(run: HandlerRun, call: Call, thrown: unknown): void {
 /** Notes a failed attempt in the call's entry. Returns false if it was the last. */
 async function planRetry(
   run: HandlerRun,
-  call: Call,
+  call: StepCall,
   options: StepOptions<unknown> & { readonly attempts: number },
   thrown: unknown,
 ): Promise<boolean> {
@@ -148,13 +152,13 @@ async function planRetry(
   return true;
 }
 
-function whyBackoff({ entry: { failures, error } }: Call): string {
+function whyBackoff({ entry: { failures, error } }: StepCall): string {
   if (error === undefined) return "the step has asked to run later";
   const { name, message } = describeError(replayError(error));
   return `attempt ${failures} failed with ${JSON.stringify(`${name}: ${message}`.slice(0, 120))}`;
 }
 
-function finalFailure({ name, entry }: Call): Ended {
+function finalFailure({ name, entry }: StepCall): Ended {
   const thrown = replayError(entry.error!);
   const fields = typeof thrown === "object" && thrown !== null ? thrown : undefined;
   const cause =
@@ -163,7 +167,7 @@ function finalFailure({ name, entry }: Call): Ended {
 }
 
 /** Replays a failure that the handler has caught. If only the original error will do, the step runs again. */
-async function replayFailure(run: HandlerRun, call: Call, step: StepArguments): Promise<void> {
+async function replayFailure(run: HandlerRun, call: StepCall, step: StepArguments): Promise<void> {
   const { journal, memory } = run;
   const { key, name } = call;
   if (!memory.needsOriginal.has(key)) {

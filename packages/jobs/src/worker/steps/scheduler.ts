@@ -82,7 +82,7 @@ export class Scheduler {
     const run = this.#run;
     if (!run.journal.isSaved && this.#mayLoseInReplay(call)) return this.#flush();
     const isChecked = run.check !== undefined && run.state === "running" && run.busy.size === 0;
-    if (isChecked && call.isFresh && !call.key.startsWith("failure/") && this.#canLeave)
+    if (isChecked && call.isFresh && call.entry.kind !== "failure" && this.#canLeave)
       return run.restart();
     if (!call.entry.isInserted) this.#stopWaiting();
     run.deliver(call);
@@ -91,7 +91,8 @@ export class Scheduler {
   /** Whether the call has reached its deadline beside a wait that another process may end earlier. */
   #mayLoseInReplay({ isFresh, isKnown, entry }: Call): boolean {
     const { state, waits } = this.#run;
-    if (state !== "running" || !isFresh || entry.at !== entry.until) return false;
+    if (state !== "running" || !isFresh || !("until" in entry) || entry.at !== entry.until)
+      return false;
     // A replay would move a deadline that is not stored, even behind waits that have ended since.
     const mayWin = isKnown ? isExternal : awaitsOthers;
     return waits?.all.some((wait) => isBlocking(wait) && mayWin(wait)) === true;
@@ -197,7 +198,7 @@ export class Scheduler {
     // A newer wait shows that the handler is not just busy with other work.
     const hasMovedOn =
       receiver && blocking.some(({ call }) => call.entry.after! > receiver.wait.call.entry.after!);
-    const restMs = Math.max(pauser.lingerMs, receiver && !hasMovedOn ? lastResortMs : 0);
+    const restMs = Math.max(pauser.restMs, receiver && !hasMovedOn ? lastResortMs : 0);
     const handsBack =
       run.isCanceling || (run.port.notices.isClosing && (gated.size > 0 || restMs > 0));
     if (restMs > 0 && !handsBack && !pauser.hasRested(restMs)) return false;

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { LazySignal } from "@d-engine/coordination/internal";
 import type { StepContext } from "../../api/handler-types.js";
 import type { AttemptPort } from "./attempt-port.js";
-import type { Call } from "./call.js";
+import type { StepCall } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import type { StepAttempt } from "./working-steps.js";
 
@@ -13,7 +13,7 @@ export class LazyStepContext implements StepContext {
   readonly attempt: number;
   declare readonly emit: (value: unknown) => void;
   readonly #port: AttemptPort;
-  readonly #call: Call;
+  readonly #call: StepCall;
   readonly #own: LazySignal;
   #signal: AbortSignal | undefined;
 

@@ -1,4 +1,5 @@
 import { NEVER } from "../../store/job-record.js";
+import type { WaitEntry } from "../../store/journal-entry.js";
 import { type Call, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { type Moment, momentOf } from "./open-waits.js";
@@ -13,11 +14,11 @@ const olderWorkersPollMs = 5_000;
  */
 export async function reachWait(
   run: HandlerRun,
-  call: Call,
+  call: Call<WaitEntry>,
   deadlineOf: (now: number) => number,
 ): Promise<void> {
   const { steps, messages } = run.journal.loaded;
-  const kind = call.kind as "sleep" | "signal" | "message";
+  const { kind } = call.entry;
   const outcomeOf = (message: number | undefined) => ({
     value: message === undefined ? steps.get(call.key)?.result : messages[message]!.result,
   });

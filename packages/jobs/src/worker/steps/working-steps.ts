@@ -1,5 +1,5 @@
 import { newFrame } from "@d-engine/coordination/internal";
-import type { Call } from "./call.js";
+import type { Call, StepCall } from "./call.js";
 
 const label = "step ";
 /** Shared by all runs. There are as many as one run has had steps at work at once. */
@@ -7,7 +7,7 @@ const frames: ReturnType<typeof newFrame>[] = [];
 
 /** One call of a step's function. After a timeout, it is over although the function may still run. */
 export interface StepAttempt {
-  readonly call: Call;
+  readonly call: StepCall;
   readonly number: number;
   /** The last outcome that the handler had got when it began. */
   readonly after: Call | undefined;
