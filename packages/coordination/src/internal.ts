@@ -1,7 +1,6 @@
 /** Internals shared with the console, the adapters and job queues. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
-export { newFrame, Task, underLock, withoutTaskFrames } from "./internal/call-frames.js";
 export { CopyGroup } from "./internal/copy-group.js";
 export { atDate } from "./internal/date-alarm.js";
 export { addDuration, countsIn, DURATION_BOUNDS_MS, type Durations } from "./internal/durations.js";
@@ -16,6 +15,8 @@ export { isAccessError, isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";
 export { retryBackoff, spread } from "./internal/retry-backoff.js";
 export { registerCopy, stopAllCopies } from "./internal/running-copies.js";
+export { closeScope, openScope, runInScope, type Scope, underLock } from "./internal/scopes.js";
+export { Task, UNAWAITED_LOCK, withoutTaskFrames } from "./internal/task.js";
 export { programDateMsOf, TestDate } from "./internal/test-date.js";
 export { settlesWithin, WaitBounds } from "./internal/waiting.js";
 export { describeHolder } from "./lock/break-lock.js";

@@ -6,7 +6,7 @@ import {
   isNumber,
 } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
-import { underLock } from "../internal/call-frames.js";
+import { underLock } from "../internal/scopes.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { QueueEntry } from "../queue/queue-entry.js";

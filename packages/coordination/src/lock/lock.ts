@@ -1,6 +1,6 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
-import { heldByCaller } from "../internal/call-frames.js";
+import { heldByCaller } from "../internal/task.js";
 import { gateOf } from "../promised/start-gate.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";

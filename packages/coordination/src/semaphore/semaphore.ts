@@ -1,6 +1,6 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
-import { heldByCaller } from "../internal/call-frames.js";
+import { heldByCaller } from "../internal/task.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";
 import { waits, withClient } from "../promised/with-client.js";

@@ -9,8 +9,8 @@ import {
 } from "@d-engine/client/internal";
 import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
-import { underTransaction } from "../internal/call-frames.js";
 import { spread } from "../internal/retry-backoff.js";
+import { underTransaction } from "../internal/scopes.js";
 import { gateOf } from "../promised/start-gate.js";
 import { isClient } from "../recipe-checks.js";
 import { pausedMsOf, runningOn } from "../recipe-ports.js";

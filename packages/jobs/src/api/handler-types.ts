@@ -3,7 +3,7 @@ import type { JobOptions } from "./job-types.js";
 
 /** One attempt at a job. */
 export interface JobAttempt<Data> {
-  /** The same in every attempt, so it works as an idempotency key. */
+  /** The same in every attempt. */
   readonly id: string;
   readonly data: Data;
   readonly group: string | undefined;
@@ -14,6 +14,14 @@ export interface JobAttempt<Data> {
 
 /** A job of a batch. It is a `Job` without steps. */
 export interface BatchJob<Data> extends JobAttempt<Data> {
+  /**
+   * A UUID to pass to other services, so that they ignore a repeated request. It is the same in all
+   * attempts. Unlike `id`, it changes when `dedupe` replaces the job's data, or an id is used again.
+   *
+   * @example
+   * await send(job.data, { idempotencyKey: job.idempotencyKey });
+   */
+  readonly idempotencyKey: string;
   /**
    * A fencing token: a number that is greater for every later attempt. Another system can use it to
    * reject the requests of an earlier attempt.
@@ -28,7 +36,7 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
   /**
    * Adds writes to the transaction that completes the job, so they happen exactly once. `write` may
    * run several times, like the function of `transact`. If it throws or takes over 30 seconds, the
-   * attempt fails.
+   * attempt fails. Inside a step, the writes go into the transaction that stores the step's result.
    */
   onComplete(write: (tx: Transaction) => unknown): void;
   /**

@@ -200,7 +200,7 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * await using worker = mails.work(async (job) => {
-   *   await send(job.data, { idempotencyKey: job.id, signal: job.signal });
+   *   await send(job.data, { idempotencyKey: job.idempotencyKey, signal: job.signal });
    * });
    * await using resizer = images.work(new URL("./resize.mjs", import.meta.url), { concurrency: 4 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or `handler` is a file and d-engine

@@ -89,6 +89,8 @@ export interface StepEntry extends CallFields {
   readonly clearedOrder?: number | undefined;
   /** How often `retry` has renewed the idempotency key, of which this number is a part. */
   readonly generation?: number | undefined;
+  /** Set if the worker has killed the step's thread or process at its timeout. The next run counts that. */
+  readonly isTimedOut?: true | undefined;
   /** Set for a step with `attempts` in a job that has had children. */
   readonly mayUndo?: true | undefined;
 }

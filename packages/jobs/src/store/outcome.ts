@@ -32,6 +32,12 @@ export interface Pause {
   readonly keepsSignal: boolean;
 }
 
+/** Returns the pause that stores these entries, and returns the job to the queue at once. */
+export function handBack(entries: readonly EntryWrite[]): Pause {
+  const seen = { messages: 0, knowsCancellation: false };
+  return { waits: [], entries, ...seen, unconfirmedMs: 0, keepsSignal: false };
+}
+
 /** How an attempt has ended. `lastSpan` is set if the run was traced. */
 export type Outcome = { readonly lastSpan?: string } & (
   | { readonly kind: "completed"; readonly result: string | undefined; readonly isDropped?: true }

@@ -137,9 +137,13 @@ async function recordWhatFits<Data>(
   }
 }
 
-/** Whether a parent waits for a result that a lean outcome would drop. */
-function owesResult<Data>({ outcome, claim }: RunningJob<Data>): boolean {
-  if (outcome?.kind !== "completed" || claim.job.record.parent === undefined) return false;
+/**
+ * Whether the job must wait for free space, because a lean outcome would drop its result. A closing worker
+ * cannot wait, and running the job again would be worse than losing a result that no parent needs.
+ */
+function owesResult<Data>({ outcome, claim, notices }: RunningJob<Data>): boolean {
+  if (outcome?.kind !== "completed") return false;
+  if (notices.isClosing && claim.job.record.parent === undefined) return false;
   return leanOutcome(outcome) !== outcome;
 }
 

@@ -16,6 +16,7 @@ import {
   type ActiveEntry,
   type ClaimedJob,
   type EarlyPause,
+  EXTENDED,
   isLinked,
   missingPart,
   parse,
@@ -31,18 +32,20 @@ import { ProgressWriter } from "./progress-writer.js";
 import type { ReservePolicy } from "./reserve-policy.js";
 import { resultJson } from "./result-json.js";
 import { StepTracker } from "./step-tracker.js";
-import type {
-  Activity,
-  AttemptPort,
-  Notices,
-  RunTerms,
-  StepFailure,
-  StepSettings,
-  Write,
+import {
+  type Activity,
+  type AttemptPort,
+  type Notices,
+  type RunTerms,
+  STOP_GRACE_MS,
+  type StepFailure,
+  type StepSettings,
+  type Write,
 } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import { overError, pausedError } from "./steps/call.js";
 import type { SharedWrites } from "./steps/shared-writes.js";
+import { IN_SLOT_MS_MAX } from "./steps/wait-calls.js";
 import type { WorkerReports } from "./worker-reports.js";
 
 /** The parts of a worker that its attempts use. */
@@ -66,8 +69,6 @@ export interface AttemptHost<Data> {
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
 
-/** A handler whose signal has aborted keeps its slot for this long. */
-const stopGraceMs = 5_000;
 /** A larger result is stored in a transaction of its own. */
 const batchedResultMax = 2_048;
 
@@ -83,6 +84,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   output: OutputWriter | undefined;
   span: JobSpan | undefined;
   #isCanceling = false;
+  #isBackingOff = false;
   /** Whether the attempt itself must remove its job. */
   #isCanceled = false;
   readonly #signal = new LazySignal();
@@ -90,6 +92,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #data: Data | undefined;
   #timer: Timer | undefined;
   #graceTimer: Timer | undefined;
+  /** Set at the job's timeout. It becomes the outcome, however the handler then ends. */
+  #timeout: { readonly outcome: Outcome; readonly error: unknown } | undefined;
   #steps: AttemptStore | undefined;
   #progress: ProgressWriter | undefined;
   #tracker: StepTracker | undefined;
@@ -133,7 +137,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     const incarnation = record.parent
       ? ""
       : `${record.addedAt} ${record.nonce ?? record.dedupe?.order ?? ""}`;
-    return { backoff, timeoutMs, wokenAt, isRechecked, earlyPause, incarnation };
+    const isResumed = record.version === EXTENDED && record.startedAt !== undefined;
+    return { backoff, timeoutMs, wokenAt, isRechecked, earlyPause, incarnation, isResumed };
   }
 
   get notices(): Notices {
@@ -174,7 +179,6 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   /** Never rejects. */
   async run(handlers: Handlers<Data>): Promise<void> {
-    const { timeoutMs } = this.claim.job.record;
     try {
       if (isTracing()) this.span = this.inContext(() => startRunSpan(this.queue, this.claim.job));
       this.resetData();
@@ -182,8 +186,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
         if (!(await handlers.reserve(this))) this.skip();
         if (this.outcome !== undefined) return;
       }
-      if (timeoutMs !== undefined)
-        this.#timer = this.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
+      this.#startTimer();
       const result = await handlers.run(this);
       if (this.outcome === undefined)
         this.#end({ kind: "completed", result: this.#jsonOf(result) });
@@ -197,7 +200,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   addWrite(write: Write): void {
-    if (this.outcome === undefined) return void this.writes.push(write);
+    if ((this.outcome ?? this.#timeout) === undefined) return void this.writes.push(write);
     const message = `the attempt at job ${JSON.stringify(this.claim.job.id)} is over, so its writes are refused`;
     throw new EngineError("LOCK_LOST", message);
   }
@@ -218,6 +221,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
         return this.#tracker?.ended(activity.name, undefined);
       case "threw":
         return this.#tracker?.ended(activity.name, activity);
+      case "timedOut":
+        return;
+      case "backingOff":
+        return this.#startTimer(IN_SLOT_MS_MAX);
       case "retrying":
         return this.#host.onStepFailed(this, activity);
       case "blamed":
@@ -283,7 +290,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   stop(reason: () => unknown): void {
     this.#signal.abort(reason);
     if (this.outcome !== undefined) return;
-    this.#graceTimer ??= this.clock.setTimer(stopGraceMs, () => this.#fail(reason()));
+    this.#graceTimer ??= this.clock.setTimer(STOP_GRACE_MS, () => this.#fail(reason()));
   }
 
   /** Aborts the signal and hands the job back without waiting for the handler. */
@@ -328,6 +335,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   #onStepStarted(step: Activity & { readonly kind: "started" }): void {
+    if (this.#isBackingOff) this.#startTimer();
     const needsSpan = this.span !== undefined && !step.isTraced && isTracing();
     const span = needsSpan
       ? this.inContext(() => startStepSpan(this.queue, this.claim.job.id, step))
@@ -358,7 +366,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   #jsonOf(result: unknown): string | undefined {
-    const json = resultJson(result);
+    const json = resultJson(result, this);
     const bytesMax = this.claim.job.record.parent?.resultBytesMax;
     if (bytesMax === undefined || Buffer.byteLength(json ?? "") <= bytesMax) return json;
     const size = `the handler's result is ${Buffer.byteLength(json!)} bytes of JSON`;
@@ -368,14 +376,25 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     );
   }
 
+  /** The timeout limits each stretch of work, since a pause would end the run and start a new one. */
+  #startTimer(extraMs = 0): void {
+    const { timeoutMs } = this.claim.job.record;
+    if (timeoutMs === undefined || this.#timeout !== undefined) return;
+    this.#timer?.cancel();
+    this.#timer = this.clock.setTimer(timeoutMs + extraMs, () => this.#timeOut(timeoutMs));
+    this.#isBackingOff = extraMs > 0;
+  }
+
   #timeOut(timeoutMs: number): void {
     const error = new EngineError("WAIT_TIMEOUT", `the job did not finish in ${timeoutMs} ms`);
-    this.#signal.abort(() => error);
-    this.#fail(error);
+    this.#timeout = { outcome: this.#failureOf(error), error };
+    // The retry, the group's next job and any undoing must not overtake the old code.
+    this.stop(() => error);
   }
 
   #fail(error: unknown): void {
-    if (this.outcome === undefined) this.#end(this.#failureOf(error), error);
+    if (this.outcome === undefined)
+      this.#end(this.#timeout?.outcome ?? this.#failureOf(error), error);
   }
 
   #failureOf(thrown: unknown): Outcome {
@@ -399,8 +418,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #end(outcome: Outcome, error?: unknown): void {
     if (this.outcome !== undefined) return;
-    this.outcome = this.#isCanceled ? { kind: "canceled" } : outcome;
-    this.error = error;
+    this.outcome = this.#isCanceled ? { kind: "canceled" } : (this.#timeout?.outcome ?? outcome);
+    this.error = this.#timeout?.error ?? error;
     this.#timer?.cancel();
     this.#graceTimer?.cancel();
     this.#progress?.stop();

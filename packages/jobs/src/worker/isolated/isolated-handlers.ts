@@ -3,6 +3,7 @@ import { systemClock } from "@d-engine/client/internal";
 import { settlesWithin, spread } from "@d-engine/coordination/internal";
 import { Backoff, EngineError, type Timer } from "@d-engine/core";
 import type { WorkOptions } from "../../api/worker-types.js";
+import { handBack } from "../../store/outcome.js";
 import type { Handlers, HandlersHost } from "../handlers.js";
 import type { AttemptPort } from "../steps/attempt-port.js";
 import { runnerEntry } from "./launch.js";
@@ -97,6 +98,10 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
       hasWrites = end.hasWrites && !attempt.isOver;
       if (hasWrites) attempt.addWrite((tx) => runner.writeCompletion(tx));
       return end.json === undefined ? undefined : JSON.parse(end.json);
+    } catch (error) {
+      if (runner.timeoutNote === undefined || attempt.signal.aborted) throw error;
+      // Only the step has failed. The next run reads that, and retries the step or throws its error.
+      return attempt.park(handBack([runner.timeoutNote]));
     } finally {
       if (!hasWrites) this.release(attempt);
     }

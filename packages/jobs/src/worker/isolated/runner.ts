@@ -3,8 +3,10 @@ import { dateMsOf } from "@d-engine/coordination/internal";
 import { type Clock, EngineError, realTime, type Timer } from "@d-engine/core";
 import { describeError, PermanentFailure } from "../../api/job-errors.js";
 import { currentTrace } from "../../api/trace-context.js";
+import type { EntryWrite } from "../../store/journal-entry.js";
 import { HOOK_MS_MAX, hookTimeout } from "../hook-limit.js";
-import type { AttemptPort } from "../steps/attempt-port.js";
+import type { Activity, AttemptPort } from "../steps/attempt-port.js";
+import { stepTimeout } from "../steps/perform-step.js";
 import { type Launched, launchProcess, launchThread } from "./launch.js";
 import { LentTransaction } from "./lent-transaction.js";
 import { type PackedError, packError, unpackError } from "./packed-errors.js";
@@ -36,6 +38,8 @@ export interface RunnerListener {
 
 /** The time between the abort of a handler's signal and the kill. */
 export const KILL_GRACE_MS = 250;
+/** A step that has not noticed its timeout this much later is blocking its thread. */
+const blockedStepMs = 1_000;
 export const LOAD_MS_MAX = 60_000;
 
 /** The worker's end of a thread or child process that runs one job at a time. */
@@ -44,7 +48,11 @@ export class Runner {
   readonly loaded: Promise<void>;
   /** Until this time, the handler of a job that it has paused may turn out to be still at work. */
   unconfirmedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The entry to store if the runner was ended because a step has blocked it beyond its timeout. */
+  timeoutNote: EntryWrite | undefined;
   readonly #setup: RunnerSetup;
+  /** By the name of the step. */
+  readonly #stepTimers = new Map<string, Timer>();
   readonly #listener: RunnerListener;
   readonly #launched: Launched;
   readonly #peer = new Peer<RunnerCalls>((message) => this.#send(message), this.#calls());
@@ -103,6 +111,8 @@ export class Runner {
     this.#port?.signal.removeEventListener("abort", this.#onAbort);
     if (this.#port !== undefined) this.#port.onNotice = undefined;
     this.#port = undefined;
+    for (const timer of this.#stepTimers.values()) timer.cancel();
+    this.#stepTimers.clear();
   }
 
   /** Aborts the handler's signal, and kills the runner unless it exits soon. */
@@ -178,13 +188,30 @@ export class Runner {
         const unpacked = "error" in activity && {
           error: unpackError(activity.error as PackedError),
         };
-        if (attempt === this.#attempts) this.#port?.observe({ ...activity, ...unpacked });
+        if (attempt !== this.#attempts || this.#port === undefined) return;
+        this.#watchTimeout(activity);
+        this.#port.observe({ ...activity, ...unpacked });
       },
       describe: async (attempt) => this.#portOf(attempt).attempt,
       resume: (run, earlyPause) => this.#listener.onContinued(run, earlyPause),
       warn: (jobId, message) => this.#listener.onMisuse(jobId, message),
       crashed: (error) => this.end(this.#crashOf(unpackError(error))),
     };
+  }
+
+  /** A timer in the runner cannot fire while a step computes, so the worker keeps one too. */
+  #watchTimeout(activity: Activity): void {
+    if (!("name" in activity) || activity.name === undefined) return;
+    const { name } = activity;
+    this.#stepTimers.get(name)?.cancel();
+    this.#stepTimers.delete(name);
+    if (activity.kind !== "started" || activity.timeout === undefined) return;
+    const { ms, note } = activity.timeout;
+    const timer = this.#setup.clock.setTimer(ms + blockedStepMs, () => {
+      if (this.isUsable) this.timeoutNote = note;
+      this.end(stepTimeout(name, ms));
+    });
+    this.#stepTimers.set(name, timer);
   }
 
   #portOf(attempt: number): AttemptPort {

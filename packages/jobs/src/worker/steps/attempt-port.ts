@@ -8,6 +8,9 @@ import type { EntryWrite } from "../../store/journal-entry.js";
 import type { OpenWait, Pause } from "../../store/outcome.js";
 import type { Children, LoadedJournal, LoadedStep } from "../../store/read-journal.js";
 
+/** Code whose signal has aborted is waited for this long, before anything that must follow it. */
+export const STOP_GRACE_MS = 5_000;
+
 export type Write = (tx: Transaction) => unknown;
 
 /** All that a handler's `job` needs from its worker. Apart from writes, it passes only plain data. */
@@ -53,7 +56,11 @@ export type Activity =
       readonly name: string;
       readonly attempt: number;
       readonly isTraced: boolean;
+      /** `note` is for the worker to store if the step blocks its thread beyond its timeout. */
+      readonly timeout: { readonly ms: number; readonly note: EntryWrite | undefined } | undefined;
     }
+  /** A step has reached its timeout, and its function gets some time to stop. */
+  | { readonly kind: "timedOut"; readonly name: string }
   | { readonly kind: "returned"; readonly name: string; readonly attempt: number }
   | { readonly kind: "threw"; readonly name: string; readonly error: unknown }
   /** An attempt of a step with `attempts` has failed, and another will follow. */
@@ -64,6 +71,8 @@ export type Activity =
       readonly name: string | undefined;
       readonly attempt?: number | undefined;
     }
+  /** The handler is only waiting for a step's next attempt, which does not count toward the job's timeout. */
+  | { readonly kind: "backingOff" }
   | Emission
   /** The handler has moved past the values that it emitted outside of steps. */
   | { readonly kind: "settled" };
@@ -97,6 +106,8 @@ export interface RunTerms
   extends Pick<JobRecord, "backoff" | "timeoutMs" | "wokenAt" | "isRechecked" | "earlyPause"> {
   /** Differs between the jobs that have had the same id. */
   readonly incarnation: string;
+  /** Whether the job has paused, or has failed with steps stored. */
+  readonly isResumed: boolean;
 }
 
 /** The facts that may change while a handler runs. */
@@ -111,6 +122,8 @@ export interface Notices {
 
 /** A step that has just returned. */
 export interface DoneStep {
+  /** `KIND/NAME`. */
+  readonly key: string;
   readonly name: string;
   /** Its `StoredStep`, as JSON. */
   readonly value: string;

@@ -95,8 +95,8 @@ export class AttemptStore implements StepStore {
     return journal;
   }
 
-  save({ name, value }: DoneStep, write: Write | undefined): Promise<void> {
-    const key = this.#store.keys.step(this.#job.id, `step/${name}`);
+  save({ key: path, name, value }: DoneStep, write: Write | undefined): Promise<void> {
+    const key = this.#store.keys.step(this.#job.id, path);
     const isLean = write === undefined && value.length <= leanStepChars;
     return this.#persist(
       async (progress) => {

@@ -1,8 +1,9 @@
-import type { LazySignal } from "@d-engine/coordination/internal";
+import type { LazySignal, Scope } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry, StepEntry } from "../../store/journal-entry.js";
 import { Awaited } from "./awaited.js";
+import type { StepAttempt } from "./working-steps.js";
 
 /** What a call or a handler returns or throws. */
 export type Ended = { readonly value: unknown } | { readonly error: unknown };
@@ -10,7 +11,9 @@ export type Ended = { readonly value: unknown } | { readonly error: unknown };
 /** One call of `step`, `sleep`, `waitFor`, `receive` or `children`, in one run of a handler. */
 export class Call<Entry extends JournalEntry = JournalEntry> {
   readonly kind: CallKind;
-  readonly name: string;
+  /** The name that the handler gave, and the same with a number if it has been used before. */
+  readonly givenName: string;
+  name: string;
   readonly promise: Awaited<unknown>;
   /** The key of its entry. Empty until the journal is loaded. */
   key = "";
@@ -23,8 +26,10 @@ export class Call<Entry extends JournalEntry = JournalEntry> {
   followsFinalFailure = false;
   /** Whether the handler has looked for something that the replayed error lacks. */
   isMisread = false;
-  /** The lock, transaction or step that waits for the call. The job cannot pause meanwhile. */
-  enclosure: string | undefined;
+  /** The locks, transactions and steps that the call was made or awaited in. */
+  scopes: readonly Scope[] = [];
+  /** The attempt of the step whose function has made the call. */
+  outer: StepAttempt | undefined;
   /** Set once the handler may get it. */
   outcome: Ended | undefined;
   /** Grows whenever the handler awaits the promise. */
@@ -36,12 +41,17 @@ export class Call<Entry extends JournalEntry = JournalEntry> {
 
   constructor(kind: CallKind, name: string, entry: Entry, onAwaited: (call: Call) => void) {
     this.kind = kind;
-    this.name = name;
+    this.givenName = this.name = name;
     this.entry = entry;
     this.promise = new Awaited(() => {
       this.awaits += 1;
       onAwaited(this);
     });
+  }
+
+  /** Whether a lock, transaction or step may be waiting for the call. The job cannot pause meanwhile. */
+  get isEnclosed(): boolean {
+    return this.scopes.some(({ isOpen }) => isOpen);
   }
 
   /** Replaces the entry, since the journal may hold the old one. */

@@ -12,7 +12,7 @@ import type { Children } from "../../store/read-journal.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { lastOf, type Moment } from "./open-waits.js";
-import { refuseIfEnclosed } from "./wait-calls.js";
+import { checkEnclosedWait } from "./wait-calls.js";
 
 /** The arguments of `child` or `children`, and what it returns. */
 export interface ChildrenArguments {
@@ -44,7 +44,7 @@ export async function reachChildren(
   if (hasChanged || count !== given.jobs?.length) return run.fail(changedList(call, given, count));
   const outcome = () => outcomeOf(call.name, given, childrenOf(run, call));
   if (call.entry.order !== undefined) return run.replay(call, outcome());
-  if (childrenOf(run, call).ended.size < count) refuseIfEnclosed(call, NEVER);
+  if (childrenOf(run, call).ended.size < count) checkEnclosedWait(run, call, NEVER);
   const allSettled = given.returns === "settled" || undefined;
   if (!isBound || call.entry.digest === undefined || call.entry.allSettled !== allSettled) {
     call.update({ digest, allSettled, since: stored?.since ?? call.entry.since });

@@ -3,7 +3,6 @@ import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.
 import { outputValues } from "../output/output-values.js";
 import type { AttemptPort, Emission } from "./attempt-port.js";
 import type { Call } from "./call.js";
-import { callbackOrigin } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import type { StepAttempt } from "./working-steps.js";
 
@@ -55,14 +54,11 @@ export class Emitter {
   }
 
   #findOrigin({ task, working, isReacting, lastGiven }: HandlerRun): Origin {
-    for (const frame of task.frames()) {
-      const origin = frame === "task" ? "handler" : working.attemptOf(frame);
-      if (origin !== undefined) return origin;
-    }
-    // Nothing awaits this code, so it is a callback: of the outcome that has just come, or of a step.
+    const step = working.current();
+    if (step !== undefined) return step;
+    if (task.awaitsCaller) return "handler";
+    // This is a callback: of the outcome that has just come, or of a connection that a step shares.
     const all = working.innermost();
-    const tracked = callbackOrigin();
-    if (tracked !== undefined && all.includes(tracked)) return tracked;
     if (isReacting && all.every(({ after }) => after !== lastGiven)) return "handler";
     if (all.length === 1) return all[0]!;
     this.#port.warn(

@@ -1,6 +1,6 @@
 import { dateMsOf, settlesWithin, type Task } from "@d-engine/coordination/internal";
 import { checkStepName } from "../../api/argument-checks.js";
-import { JobCanceledError } from "../../api/job-errors.js";
+import { isPermanent, JobCanceledError } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { Call, type Ended, overError, refusing } from "./call.js";
@@ -68,7 +68,7 @@ export class HandlerRun {
   readonly busy = new Set<Call>();
   /** The calls that may not start their work yet, each with the function that lets it. */
   readonly gated = new Map<Call, () => void>();
-  readonly working = new WorkingSteps();
+  readonly working: WorkingSteps;
   /** The steps without `attempts` that have failed. */
   readonly failed: Call[] = [];
   /** The calls whose outcome, and whose failure, the handler has got last. */
@@ -101,6 +101,7 @@ export class HandlerRun {
     this.#setup = setup;
     this.port = port;
     this.task = setup.task;
+    this.working = new WorkingSteps(setup.task);
     this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
     this.check = port.settings.checkReplay ? new ReplayCheck(this.memory.check) : undefined;
     this.pauser = new Pauser(port, this.memory.hasOtherWork === true, () => this.advanceSoon());
@@ -133,14 +134,16 @@ export class HandlerRun {
   begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
     if (this.#onTaken !== undefined) this.#acceptOffer();
     this.#setup.emitter?.settle();
-    const enclosure = this.task.enclosingFrame(this.working.count > 0);
+    const scopes = this.task.enclosures();
+    const outer = this.working.current(scopes);
     const call = new Call(
       kind,
       name,
-      this.#newEntry(kind, this.working.stepOf(enclosure)),
+      this.#newEntry(kind, outer && (outer.call.entry.within ?? outer.call.name)),
       this.#onAwaited,
     );
-    call.enclosure = enclosure;
+    call.scopes = scopes;
+    call.outer = outer;
     call.round = this.#refusals.round;
     call.followsFinalFailure = this.hasFinalFailure && isFinalFailure(this.lastDelivered!);
     const otherPath = this.check?.checkCall(call);
@@ -148,7 +151,7 @@ export class HandlerRun {
     if (this.state === "running") {
       if (this.open.size === 1 && call.entry.isConcurrent)
         for (const other of this.open) other.update({ isConcurrent: true });
-      if (enclosure !== undefined) this.port.signal.addEventListener("abort", this.#onAbort);
+      if (call.isEnclosed) this.port.signal.addEventListener("abort", this.#onAbort);
       this.open.add(call);
       this.busy.add(call);
       this.progress += 1;
@@ -158,7 +161,7 @@ export class HandlerRun {
       this.advanceSoon();
     } else {
       this.pauser.onContinued();
-      if ((this.state === "ended" || enclosure !== undefined) && this.#refusals.count(call))
+      if ((this.state === "ended" || call.isEnclosed) && this.#refusals.count(call))
         call.promise.fail(overError(this.port.attempt.id));
     }
     return call.promise as Promise<unknown> as Promise<never>;
@@ -182,7 +185,7 @@ export class HandlerRun {
   }
 
   /** Suspends the work of a call until a deadline. The job may pause meanwhile. */
-  hold(call: Call, reason: Pick<Wait, "kind" | "until" | "why">): Promise<void> {
+  hold(call: Call, reason: Pick<Wait, "kind" | "until" | "why" | "keepsSlot">): Promise<void> {
     return new Promise((resolve) => {
       const onEnd = (): void => {
         this.busy.add(call);
@@ -316,7 +319,10 @@ export class HandlerRun {
 
   leave(state: "ended" | "abandoned"): void {
     this.state = state;
-    if (state === "abandoned") this.#setup.emitter?.settle();
+    if (state === "abandoned") {
+      this.#setup.emitter?.settle();
+      this.task.abandon();
+    }
     this.#onTaken = undefined;
     this.waits?.close();
     this.pauser.onActivity();
@@ -351,6 +357,8 @@ export class HandlerRun {
     } catch (error) {
       this.#rest(call);
       if (this.state === "abandoned") this.#unwind(call);
+      // A `catch` would take our refusal for a failure of the work, and might undo that work.
+      else if (this.state === "running" && isPermanent(error)) this.fail(error);
       else this.#refuse(call, error);
     }
   }
@@ -412,8 +420,7 @@ export class HandlerRun {
   /** Rejects a call that will get no outcome, if a lock or transaction would otherwise never end. */
   #unwind(call: Call): void {
     if (this.state === "ended" && call.outcome !== undefined) return;
-    if (call.enclosure !== undefined || this.task.isHolding)
-      this.#refuse(call, overError(this.port.attempt.id));
+    if (call.isEnclosed || this.task.isHolding) this.#refuse(call, overError(this.port.attempt.id));
   }
 
   /** Rejects a call, unless the handler only catches the error and calls again. Then the run ends with it. */
@@ -439,13 +446,13 @@ export class HandlerRun {
 
   readonly #onAbort = (): void => {
     if (this.state !== "running") return;
-    const isEnclosed = [...this.open].some((call) => call.enclosure && !this.busy.has(call));
+    const isEnclosed = [...this.open].some((call) => call.isEnclosed && !this.busy.has(call));
     if (isEnclosed) this.fail(this.port.signal.reason);
   };
 
   readonly #onAwaited = (call: Call): void => {
     if (!this.open.has(call) || this.busy.has(call)) return;
-    call.enclosure ??= this.task.enclosingFrame(false);
+    if (!call.isEnclosed) call.scopes = this.task.enclosures();
     if (this.state === "running") return this.advanceSoon();
     this.pauser.onLateAwait(call);
     this.#unwind(call);

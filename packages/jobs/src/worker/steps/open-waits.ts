@@ -18,6 +18,8 @@ export interface Moment {
 
 export interface Wait extends Pick<OpenWait, "kind" | "until" | "why"> {
   readonly call: Call;
+  /** Set for a backoff that is too short to pause for. */
+  readonly keepsSlot?: boolean;
   /** Set once the wait has ended, although the handler does not know yet. */
   end?: Moment | undefined;
   /** Called when it is this wait's turn. It must record the call's outcome, or resume its work. */

@@ -1,9 +1,10 @@
-import { LazySignal } from "@d-engine/coordination/internal";
+import { LazySignal, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import type { StepContext, StepOptions } from "../../api/handler-types.js";
 import { isTracing, startStepSpan } from "../../api/trace-spans.js";
+import { type EntryWrite, entryJson } from "../../store/journal-entry.js";
+import { STOP_GRACE_MS, type Write } from "./attempt-port.js";
 import type { StepCall } from "./call.js";
-import { trackingCallbacks } from "./callback-origin.js";
 import type { HandlerRun } from "./handler-run.js";
 import { LazyStepContext } from "./step-context.js";
 import type { StepAttempt } from "./working-steps.js";
@@ -14,20 +15,28 @@ export interface StepArguments {
   readonly options: StepOptions<unknown> | undefined;
 }
 
+/** The return value of a step's function, and the writes that it has given to `job.onComplete`. */
+export interface Performed {
+  readonly value: unknown;
+  readonly writes: readonly Write[];
+}
+
 /** Matches the source of a function whose first parameter has a default other than `{}`. */
 const firstHasDefault = /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/;
+const noWrites: readonly Write[] = [];
 
 /** Calls the step's function once. */
 export async function perform(
   run: HandlerRun,
   call: StepCall,
   step: StepArguments,
-): Promise<unknown> {
+): Promise<Performed> {
   const { port, journal } = run;
   const { name } = call;
   const hasAttempts = step.options?.attempts ?? port.settings.stepDefaults?.attempts;
+  const timeoutMs = step.options?.timeoutMs ?? port.settings.stepDefaults?.timeoutMs;
   const first = hasAttempts ? 1 : port.attempt.attempt + journal.failedUses(name);
-  const attempt = {
+  const attempt: StepAttempt = {
     call,
     number: first + (call.entry.failures ?? 0),
     after: run.lastGiven,
@@ -38,16 +47,21 @@ export async function perform(
     name,
     attempt: attempt.number,
     isTraced: isTracing(),
+    timeout: timeoutMs ? { ms: timeoutMs, note: timeoutNote(call) } : undefined,
   } as const;
   port.observe(started);
   try {
-    const returned = await (started.isTraced
+    if (call.entry.isTimedOut) {
+      call.update({ isTimedOut: undefined });
+      if (timeoutMs) throw stepTimeout(name, timeoutMs);
+    }
+    const value = await (started.isTraced
       ? startStepSpan(port.queue, port.attempt.id, started).around(() =>
-          withinTimeout(run, attempt, step),
+          withinTimeout(run, attempt, step, timeoutMs),
         )
-      : withinTimeout(run, attempt, step));
+      : withinTimeout(run, attempt, step, timeoutMs));
     port.observe({ kind: "returned", name, attempt: attempt.number });
-    return returned;
+    return { value, writes: attempt.writes ?? noWrites };
   } catch (error) {
     port.observe({ kind: "threw", name, error });
     throw error;
@@ -56,31 +70,54 @@ export async function perform(
   }
 }
 
+export function inSequence(writes: readonly Write[]): Write | undefined {
+  if (writes.length === 0) return undefined;
+  return async (tx) => {
+    for (const write of writes) await write(tx);
+  };
+}
+
+export function stepTimeout(name: string, timeoutMs: number): EngineError {
+  const message = `step ${JSON.stringify(name)} did not finish in ${timeoutMs} ms`;
+  return new EngineError("WAIT_TIMEOUT", message);
+}
+
+/** Returns the entry that tells the next run of a timeout, for a worker that has to kill this one. */
+function timeoutNote({ key, entry }: StepCall): EntryWrite | undefined {
+  if (!key.startsWith("step/")) return undefined;
+  return [key, entryJson({ ...entry, until: undefined, isTimedOut: true })];
+}
+
 function withinTimeout(
   run: HandlerRun,
   attempt: StepAttempt,
   step: StepArguments,
+  timeoutMs: number | undefined,
 ): Promise<unknown> {
   const { call } = attempt;
   const { port } = run;
-  const timeoutMs = step.options?.timeoutMs ?? port.settings.stepDefaults?.timeoutMs;
   const own = new LazySignal();
   const context = hasDefaultArgument(step) ? undefined! : new LazyStepContext(run, attempt, own);
   call.signal = own;
   run.isStale = true;
-  const working =
-    timeoutMs || run.open.size > 1
-      ? trackingCallbacks(attempt, () => run.working.run(attempt, step.work, context))
-      : run.working.run(attempt, step.work, context);
+  const working = run.working.run(attempt, step.work, context);
   if (!timeoutMs) return working;
   return new Promise((resolve, reject) => {
     const timer = port.clock.setTimer(timeoutMs, () => {
-      const message = `step ${JSON.stringify(call.name)} did not finish in ${timeoutMs} ms`;
-      const error = new EngineError("WAIT_TIMEOUT", message);
-      reject(error);
+      const error = stepTimeout(call.name, timeoutMs);
+      attempt.isOver = true;
       own.abort(() => error);
+      port.observe({ kind: "timedOut", name: call.name });
+      // A retry or a refund must not overtake a request that is still on its way.
+      const stopped = Promise.allSettled([working]);
+      void settlesWithin(port.clock, stopped, STOP_GRACE_MS).then(() => reject(error));
     });
-    working.finally(() => timer.cancel()).then(resolve, reject);
+    working
+      .finally(() => timer.cancel())
+      .then(
+        (value) => attempt.isOver || resolve(value),
+        (error: unknown) => attempt.isOver || reject(error),
+      );
   });
 }
 

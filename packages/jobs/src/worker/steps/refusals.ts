@@ -1,9 +1,8 @@
-import { STEPS_MAX } from "../../store/journal-entry.js";
 import type { Call } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 
-/** A loop over all the steps that a job may have still gets to its end, and to its `finally`. */
-const roundsMax = STEPS_MAX;
+/** A loop over a list of this length still gets to its end, and to its `finally`. */
+const roundsMax = 1_000;
 /** Stops a loop that pauses in its `catch`, whose timers would keep the process alive. */
 const overMsMax = 5_000;
 
@@ -35,7 +34,7 @@ export class Refusals {
     const nowMs = port.clock.nowMs();
     this.#overSinceMs ??= nowMs;
     // Only an answer lets the handler release a lock.
-    const isHolding = call.enclosure !== undefined || task.isHolding;
+    const isHolding = call.isEnclosed || task.isHolding;
     return isHolding || nowMs - this.#overSinceMs < overMsMax;
   }
 }

@@ -1,4 +1,5 @@
 import { Task } from "@d-engine/coordination/internal";
+import type { Timer } from "@d-engine/core";
 import {
   checkChild,
   checkChildren,
@@ -20,10 +21,15 @@ import { Emitter } from "./emitter.js";
 import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.js";
 import type { StepArguments } from "./perform-step.js";
 import { reachStep } from "./run-step.js";
+import { idempotencyKeyOf } from "./step-context.js";
 import { reachWait } from "./wait-calls.js";
 import type { StepAttempt } from "./working-steps.js";
 
 const progressBytesMax = 4_096;
+const silentMsMax = 10_000;
+const silenceWarning =
+  `its handler has started again, but has reached no step in ${silentMsMax} ms; if it waits for a pool, ` +
+  "a limiter or a lock, take that inside a step's function, because a job that pauses never gives it back";
 
 /** Calls a handler with its `job`, and resolves to its result. It never settles once the job is paused. */
 export function runHandler<Data>(
@@ -51,6 +57,7 @@ class Invocation<Data> implements RunSetup {
   emitter: Emitter | undefined;
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
+  #silence: Timer | undefined;
   #isReplaced = false;
   #hasSkippedProgress = false;
 
@@ -70,18 +77,26 @@ class Invocation<Data> implements RunSetup {
   start(): void {
     const { port, task } = this;
     if (port.settings.checkReplay) this.#run = new HandlerRun(this);
-    port.inContext(task.frame.bind(undefined, this.#handler as never, jobOf(this))).then(
-      (value) => {
-        if (this.#run === undefined) this.#settle.resolve(value);
-        else this.#run.end({ value });
-        task.end();
-      },
-      (error: unknown) => {
-        if (this.#run === undefined) this.#settle.reject(error);
-        else this.#run.end({ error });
-        task.end();
-      },
-    );
+    // A pool whose permits have stayed with abandoned handlers would stop the queue without a trace.
+    if (port.terms.isResumed)
+      this.#silence = port.clock.setTimer(silentMsMax, () => port.warn(silenceWarning));
+    const work = (this.#handler as (job: Job<Data>) => unknown).bind(undefined, jobOf(this));
+    port
+      .inContext(() => task.start(work))
+      .then(
+        (value) => {
+          this.#silence?.cancel();
+          if (this.#run === undefined) this.#settle.resolve(value);
+          else this.#run.end({ value });
+          task.end();
+        },
+        (error: unknown) => {
+          this.#silence?.cancel();
+          if (this.#run === undefined) this.#settle.reject(error);
+          else this.#run.end({ error });
+          task.end();
+        },
+      );
     this.isStarting = false;
   }
 
@@ -96,6 +111,7 @@ class Invocation<Data> implements RunSetup {
     reach: (run: HandlerRun, call: Call<Entry>, given: Given) => Promise<void> | void,
     given: Given,
   ): Promise<never> {
+    this.#silence?.cancel();
     this.#run ??= new HandlerRun(this);
     const run = this.#run;
     return run.begin(kind, name, (call) => reach(run, call as Call<Entry>, given));
@@ -121,13 +137,11 @@ class Invocation<Data> implements RunSetup {
   }
 
   addWrite(write: Write): void {
-    // A stored step is skipped, and so is any such call inside it.
-    const working = this.#run?.working;
-    if (working?.count && working.stepOf(this.task.enclosingFrame(true))) {
-      const why = "its writes are lost if the step is stored and the handler runs again";
-      this.port.warn(
-        `job.onComplete was called during a step, and ${why}; use the step's onComplete option`,
-      );
+    // A replay skips a stored step, and with it this call, so the writes must commit with the step.
+    const step = this.#run?.working.current();
+    if (step !== undefined) {
+      step.writes ??= [];
+      return void step.writes.push(write);
     }
     this.port.addWrite((tx) => this.#isReplaced || write(tx));
   }
@@ -149,10 +163,18 @@ const lazySignal = {
   },
 };
 
+const lazyKey = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [portOf]: AttemptPort }) {
+    return idempotencyKeyOf(this[portOf], []);
+  },
+};
+
 function jobOf<Data>(run: Invocation<Data>): Job<Data> {
   const { port } = run;
   const { id, data, group, attempt, attemptsMax } = port.attempt;
-  const job: Omit<Job<Data>, "signal"> = {
+  const job: Omit<Job<Data>, "signal" | "idempotencyKey"> = {
     id,
     data,
     group,
@@ -196,6 +218,7 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
     },
   };
   Object.defineProperty(job, portOf, { value: port });
+  Object.defineProperty(job, "idempotencyKey", lazyKey);
   return Object.defineProperty(job, "signal", lazySignal) as Job<Data>;
 }
 

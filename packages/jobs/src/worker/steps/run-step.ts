@@ -1,3 +1,4 @@
+import type { Transaction } from "@d-engine/coordination";
 import { checkStep } from "../../api/argument-checks.js";
 import type { StepOptions } from "../../api/handler-types.js";
 import { describeError, isPermanent, isRetryLater, StepFailedError } from "../../api/job-errors.js";
@@ -6,9 +7,9 @@ import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
 import { type Ended, refused, refusing, type StepCall } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
-import { perform, type StepArguments } from "./perform-step.js";
+import { inSequence, type Performed, perform, type StepArguments } from "./perform-step.js";
 import { replayError, replayWatchedError, storeError } from "./stored-error.js";
-import { ENCLOSED_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
+import { IN_SLOT_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(
@@ -38,10 +39,12 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
     await outlastOlderWorkers(run, call);
   if (attempts !== undefined && run.journal.loaded.children.size > 0)
     call.update({ mayUndo: true });
-  for (;;) {
+  for (let pausesQueue = false; ; ) {
     const { until } = call.entry;
-    if (until !== undefined)
-      await run.hold(call, { kind: "backoff", until, why: whyBackoff(call) });
+    if (until !== undefined) {
+      const keepsSlot = until - run.now() <= IN_SLOT_MS_MAX && !pausesQueue;
+      await run.hold(call, { kind: "backoff", until, why: whyBackoff(call), keepsSlot });
+    }
     const admission = run.admit(call);
     if (admission !== undefined) await admission;
     let hasReturned = false;
@@ -61,15 +64,16 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
       // The cancellation has aborted its signal, and will take the place of this error.
       if (run.isCanceling && !call.entry.within) continue;
       if (attempts === undefined) return failAtOnce(run, call, error);
+      pausesQueue = isRetryLater(error) && error.pauseQueue;
       if (!(await planRetry(run, call, { ...step.options, attempts }, error)))
         return run.record(call, { threw: "failure" }, finalFailure(call));
     }
   }
 }
 
-async function save(run: HandlerRun, call: StepCall, step: StepArguments, returned: unknown) {
+async function save(run: HandlerRun, call: StepCall, step: StepArguments, done: Performed) {
   const { name } = call;
-  const json = resultJson(returned, name);
+  const json = resultJson(done.value, run.port, name);
   const bytes = json === undefined ? 0 : Buffer.byteLength(json);
   if (bytes > RESULT_BYTES_MAX) {
     const advice = "store it elsewhere and return a reference";
@@ -81,14 +85,14 @@ async function save(run: HandlerRun, call: StepCall, step: StepArguments, return
   // A later run gets the result from JSON, so this one does too.
   const resultOf = () => (json === undefined ? undefined : JSON.parse(json));
   const onComplete = step.options?.onComplete;
+  const writes = onComplete
+    ? [...done.writes, (tx: Transaction) => onComplete(tx, resultOf())]
+    : done.writes;
   if (call.entry.until !== undefined) call.update({ until: undefined, error: undefined });
   run.enqueue(call, run.now());
   try {
     const value = finishedStep(call.entry, json);
-    await run.port.steps.save(
-      { name, value },
-      onComplete ? (tx) => onComplete(tx, resultOf()) : undefined,
-    );
+    await run.port.steps.save({ key: call.key, name, value }, inSequence(writes));
   } catch (error) {
     run.journal.spend(-bytes, name);
     throw error;
@@ -142,7 +146,7 @@ async function planRetry(
     const delayMs = retryDelayMs(backoff, failures, port.attempt.id + call.name);
     call.update({ until: run.now() + Math.ceil(delayMs) });
   }
-  if (call.enclosure !== undefined && call.entry.until! - run.now() > ENCLOSED_MS_MAX) {
+  if (call.isEnclosed && call.entry.until! - run.now() > IN_SLOT_MS_MAX) {
     port.warn(
       `step ${JSON.stringify(call.name)} keeps its slot while it backs off, because a lock, a transaction or ` +
         "another step waits for it; take the lock inside the step's function instead",
@@ -178,7 +182,7 @@ async function replayFailure(run: HandlerRun, call: StepCall, step: StepArgument
   }
   if (memory.originals.has(key)) return run.replay(call, { error: memory.originals.get(key) });
   run.replay(call, undefined);
-  let returned: unknown;
+  let returned: Performed;
   try {
     returned = await perform(run, call, step);
   } catch (error) {

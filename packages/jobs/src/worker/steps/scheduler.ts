@@ -6,6 +6,7 @@ import type { HandlerRun } from "./handler-run.js";
 import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.js";
 import { skippedCall } from "./replay-check.js";
 import { asksForOriginal } from "./review-end.js";
+import { IN_SLOT_MS_MAX } from "./wait-calls.js";
 
 /** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
 const lastResortMs = 1_000;
@@ -75,7 +76,7 @@ export class Scheduler {
 
   get #canLeave(): boolean {
     const { open, task } = this.#run;
-    return !task.isHolding && [...open].every(({ enclosure }) => enclosure === undefined);
+    return !task.isHolding && [...open].every(({ isEnclosed }) => !isEnclosed);
   }
 
   #deliver(call: Call): void {
@@ -204,7 +205,7 @@ export class Scheduler {
     if (restMs > 0 && !handsBack && !pauser.hasRested(restMs)) return false;
     if (receiver !== undefined && !handsBack && (this.#canLeave || !hasMovedOn))
       this.#offer(receiver);
-    else if (this.#canLeave) return !pauser.hasRested(0) || this.#pause(handsBack);
+    else if (this.#canLeave) return this.#pauseSoon(handsBack);
     // Nothing reports the release of a lock.
     else if (pauser.hasRested(lastResortMs)) {
       pauser.onActivity();
@@ -228,9 +229,20 @@ export class Scheduler {
     });
   }
 
-  /** Returns false if the journal must be flushed first. */
-  #pause(handsBack: boolean): boolean {
+  /**
+   * Pauses once the handler has rested. Returns false if the journal must be flushed, either first or
+   * because the job keeps its slot.
+   */
+  #pauseSoon(handsBack: boolean): boolean {
     const run = this.#run;
+    const isClosing = handsBack || run.port.notices.isClosing;
+    // A handler without waits expects to stay alive, and may hold a permit of its own pool around a step.
+    if (!isClosing && run.waits!.all.some(({ keepsSlot }) => keepsSlot)) {
+      run.port.observe({ kind: "backingOff" });
+      return false;
+    }
+    if (run.task.mayHold && !run.pauser.hasRested(IN_SLOT_MS_MAX)) return false;
+    if (!run.pauser.hasRested(0)) return true;
     const entries = run.journal.takeForPause();
     if (entries === undefined) return false;
     const waits = handsBack ? [] : run.waits!.all;

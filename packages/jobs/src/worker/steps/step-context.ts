@@ -20,9 +20,8 @@ export class LazyStepContext implements StepContext {
   static readonly idempotencyKey = {
     enumerable: true,
     get(this: LazyStepContext) {
-      const { queue, attempt, terms } = this.#port;
       const { name, entry } = this.#call;
-      return uuidOf([queue, attempt.id, terms.incarnation, name, entry.generation ?? 0]);
+      return idempotencyKeyOf(this.#port, [name, entry.generation ?? 0]);
     },
   };
 
@@ -47,7 +46,11 @@ export class LazyStepContext implements StepContext {
 }
 
 /** Paused jobs depend on this never changing. Some services accept only UUIDs of version 4 as keys. */
-function uuidOf(parts: readonly unknown[]): string {
+export function idempotencyKeyOf(
+  { queue, attempt, terms }: AttemptPort,
+  own: readonly unknown[],
+): string {
+  const parts = [queue, attempt.id, terms.incarnation, ...own];
   const hex = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
 }

@@ -1,11 +1,12 @@
+import { UNAWAITED_LOCK } from "@d-engine/coordination/internal";
 import { NEVER } from "../../store/job-record.js";
 import type { WaitEntry } from "../../store/journal-entry.js";
 import { type Call, refused, refusing } from "./call.js";
 import type { HandlerRun } from "./handler-run.js";
 import { type Moment, momentOf } from "./open-waits.js";
 
-/** A wait under a lock or inside a step keeps the job in its slot, so it may last only this long. */
-export const ENCLOSED_MS_MAX = 5_000;
+/** A wait under a lock and a step's backoff may keep the job in its slot for this long. */
+export const IN_SLOT_MS_MAX = 5_000;
 const olderWorkersPollMs = 5_000;
 
 /**
@@ -31,7 +32,8 @@ export async function reachWait(
     until = Math.max(now, Math.min(NEVER, Math.ceil(refusing(() => deadlineOf(now)))));
   }
   until ??= NEVER;
-  if (end === undefined || stored?.since === undefined) refuseIfEnclosed(call, until - run.now());
+  if (end === undefined || stored?.since === undefined)
+    checkEnclosedWait(run, call, until - run.now());
   if (kind === "message" && run.port.notices.hasOlderWorkers) await outlastOlderWorkers(run, call);
   if (call.entry.until === undefined) {
     call.update({ until, since: stored?.since ?? call.entry.since });
@@ -41,17 +43,23 @@ export async function reachWait(
   run.wait({ call, kind, until, end, onEnd });
 }
 
-/** Refuses a long wait at a point where the job cannot pause (rule: no-pause-while-holding). */
-export function refuseIfEnclosed({ enclosure, name, entry }: Call, forMs: number): void {
-  if (enclosure === undefined || forMs <= ENCLOSED_MS_MAX) return;
-  const [where, advice] = entry.within
-    ? ["inside a step", "move the wait out of the step's function"]
-    : [
-        `while it holds ${enclosure}`,
-        "wait before or after that, and use a group to run jobs one at a time",
-      ];
+/** Refuses or reports a long wait where the job cannot pause (rule: no-pause-while-holding). */
+export function checkEnclosedWait({ port }: HandlerRun, call: Call, forMs: number): void {
+  if (forMs <= IN_SLOT_MS_MAX || !call.isEnclosed) return;
+  const open = call.scopes.filter(({ isOpen }) => isOpen);
+  const held = open.reverse().find(({ what }) => what !== UNAWAITED_LOCK);
+  const name = JSON.stringify(call.givenName);
+  // Released programs wait inside steps. An uncertain lock may belong to a background task.
+  if (call.entry.within || held === undefined) {
+    const where = call.entry.within ? "inside a step" : "while it holds a lock";
+    const advice = "wait before or after that";
+    return port.warn(
+      `the wait ${name} keeps its slot, because a job cannot pause ${where}; ${advice}`,
+    );
+  }
+  const advice = "wait before or after that, and use a group to run jobs one at a time";
   throw refused(
-    `the wait ${JSON.stringify(name)} may last longer than ${ENCLOSED_MS_MAX} ms, but a job cannot pause ${where}; ${advice}`,
+    `the wait ${name} may last longer than ${IN_SLOT_MS_MAX} ms, but a job cannot pause while it holds ${held.what}; ${advice}`,
   );
 }
 

@@ -1,9 +1,12 @@
-import { newFrame } from "@d-engine/coordination/internal";
+import {
+  closeScope,
+  openScope,
+  runInScope,
+  type Scope,
+  type Task,
+} from "@d-engine/coordination/internal";
+import type { Write } from "./attempt-port.js";
 import type { Call, StepCall } from "./call.js";
-
-const label = "step ";
-/** Shared by all runs. There are as many as one run has had steps at work at once. */
-const frames: ReturnType<typeof newFrame>[] = [];
 
 /** One call of a step's function. After a timeout, it is over although the function may still run. */
 export interface StepAttempt {
@@ -11,41 +14,47 @@ export interface StepAttempt {
   readonly number: number;
   /** The last outcome that the handler had got when it began. */
   readonly after: Call | undefined;
+  /** The functions that it has given to `job.onComplete`. */
+  writes?: Write[];
+  /** How many calls with each name it has made that have succeeded. */
+  uses?: Map<string, number>;
   isOver: boolean;
 }
 
-/** The steps of a run whose functions are running. Each has its own frame in async stack traces. */
+/** The steps of a run whose functions are running. Each has a scope, in which its own calls find it. */
 export class WorkingSteps {
-  count = 0;
-  readonly #attempts: (StepAttempt | undefined)[] = [];
+  readonly #task: Task;
+  readonly #attempts = new Map<Scope, StepAttempt>();
+
+  constructor(task: Task) {
+    this.#task = task;
+  }
+
+  get count(): number {
+    return this.#attempts.size;
+  }
 
   async run<Context>(attempt: StepAttempt, work: (context: Context) => unknown, context: Context) {
-    let at = 0;
-    while (this.#attempts[at] !== undefined) at += 1;
-    frames[at] ??= newFrame(label + at);
-    this.#attempts[at] = attempt;
-    this.count += 1;
+    const scope = openScope("a step", this.#task);
+    this.#attempts.set(scope, attempt);
     try {
-      return await frames[at]!(work, context);
+      return await runInScope(scope, work, context);
     } finally {
-      this.#attempts[at] = undefined;
-      this.count -= 1;
+      this.#attempts.delete(scope);
+      closeScope(scope);
     }
   }
 
-  attemptOf(frame: string | undefined): StepAttempt | undefined {
-    return frame?.startsWith(label) ? this.#attempts[Number(frame.slice(label.length))] : undefined;
-  }
-
-  /** Returns the name of the outermost step around a frame, if the frame is that of a step. */
-  stepOf(frame: string | undefined): string | undefined {
-    const call = this.attemptOf(frame)?.call;
-    return call && (call.entry.within ?? call.name);
+  /** Returns the innermost step that the current code runs in. */
+  current(scopes?: readonly Scope[]): StepAttempt | undefined {
+    if (this.#attempts.size === 0) return undefined;
+    const scope = (scopes ?? this.#task.enclosures()).find((one) => this.#attempts.has(one));
+    return scope && this.#attempts.get(scope);
   }
 
   /** Returns the attempts that are not waiting for a step inside them. */
   innermost(): StepAttempt[] {
-    const all = this.#attempts.filter((one) => one !== undefined);
+    const all = [...this.#attempts.values()];
     const outer = new Set(all.map(({ call }) => call.entry.within));
     return all.filter(({ call }) => !outer.has(call.name));
   }

@@ -160,7 +160,7 @@ export class RemoteAttempt implements AttemptPort {
   }
 
   async #callHandler(handler: JobHandler<unknown, unknown>): Promise<HandlerEnd> {
-    const json = resultJson(await runHandler(this, handler));
+    const json = resultJson(await runHandler(this, handler), this);
     this.isOver = true;
     return { kind: "returned", json, hasWrites: this.#completion.length > 0 };
   }
