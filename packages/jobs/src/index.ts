@@ -24,6 +24,7 @@ export type {
   StepDefaults,
   StepOptions,
   StepResult,
+  UndoContext,
   WaitForOptions,
 } from "./api/handler-types.js";
 export type {
@@ -59,6 +60,7 @@ export type {
   JobPage,
   JobReason,
   JobState,
+  JobUndo,
   JobWait,
   JobWorker,
   ListOptions,

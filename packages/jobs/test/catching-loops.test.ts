@@ -79,36 +79,22 @@ describe("a loop that catches the errors of its steps", () => {
   );
 
   it(
-    "fails its job with the refusal that it keeps catching, and leaves the worker running",
+    "never gets a refusal, which fails the job and leaves the worker running",
     withQueue(async (bed) => {
       let errors = 0;
       bed.work(async (job) => {
         while (job.id === "a" && errors < errorsMax)
-          await job.step("same", () => undefined).catch(() => errors++);
+          await job.sleep("nap", Number.NaN).catch(() => errors++);
       });
       await bed.jobs.addMany(["a", "b"].map((id) => ({ id, data: null })));
       await bed.drained();
-      expect(errors).toBe(1_000);
+      expect(errors).toBe(0);
       expect(await bed.jobs.get("a")).toMatchObject({
         state: "failed",
-        error: { message: expect.stringContaining('"same" is used twice') },
+        attempts: 1,
+        error: { message: expect.stringContaining("delayMs must be") },
       });
       expect(await bed.jobs.get("b")).toMatchObject({ state: "completed" });
-    }),
-  );
-
-  it(
-    "may catch any number of refusals while it makes progress, or all at once",
-    withQueue(async (bed) => {
-      bed.work(async (job) => {
-        let errors = 0;
-        const repeat = (name: string) => job.step(name, () => undefined).catch(() => errors++);
-        for (const name of ["a", "b"]) for (const _ of numbers(801)) await repeat(name);
-        await Promise.all(numbers(1_500).map(() => repeat("a")));
-        await repeat("a");
-        return errors;
-      });
-      expect(await bed.jobs.result((await bed.jobs.add(null)).id)).toBe(3_101);
     }),
   );
 

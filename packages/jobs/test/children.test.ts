@@ -122,6 +122,8 @@ it.each(["cancel", "cancel in a transaction", "complete", "fail"])(
       await transact(client, (tx) => jobs.cancel(id, { tx }));
     else await jobs.send(id, "stop");
     await aborted.opened;
+    // The child of a failed parent needs a worker, which delivers its cancellation.
+    if (how === "fail") await kids.resume();
     await engine.skipTime(0);
     await workers.close();
     await jobs.remove(id);

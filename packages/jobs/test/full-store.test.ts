@@ -43,21 +43,33 @@ it("reports a job whose data was deleted, and does not run it", async () => {
 });
 
 describe("a full store", () => {
-  it("completes a job once, and says so if its result does not fit", async () => {
+  /** Starts more jobs with large results than the job reserve covers, and waits until one is held up. */
+  async function withoutRoom() {
     const { client, warnings } = await testEngine(small);
-    const jobs = queue<number>(client, "q");
-    const sizes = [10, 1_000, 50_000];
-    const added = await jobs.addMany(sizes.map((data) => ({ data })));
+    const jobs = queue(client, "q");
+    const added = await jobs.addMany(numbers(3).map((data) => ({ data })));
     await fillStore(client);
-    const worker = jobs.work(({ data }) => "r".repeat(data));
-    expect(await jobs.result(added[0]!.id)).toBe("r".repeat(10));
-    for (const { id } of added.slice(1)) {
-      await expect(jobs.result(id)).rejects.toMatchObject({ code: "DISK_FULL" });
-      expect(await jobs.get(id)).toMatchObject({ state: "completed", isResultDropped: true });
-    }
+    const worker = jobs.work(() => "r".repeat(900_000));
+    await expect
+      .poll(() => warnings.join())
+      .toContain("the end of a job is waiting for free space");
+    return { client, warnings, jobs, worker, last: added.at(-1)!.id };
+  }
+
+  it("keeps a result that does not fit until there is room", async () => {
+    const { client, jobs, worker, last } = await withoutRoom();
+    await client.deleteRange({ prefix: "filler/" });
+    expect(await jobs.result(last)).toHaveLength(900_000);
     await worker.close();
     expect(worker.stats).toMatchObject({ claimed: 3, completed: 3, failed: 0 });
-    expect(warnings).toEqual([expect.stringMatching(/completed without its result/)]);
+  });
+
+  it("completes a job without its result if the worker closes meanwhile, and says so", async () => {
+    const { warnings, jobs, worker } = await withoutRoom();
+    await worker.close();
+    const [{ id }] = (await jobs.list("completed")).jobs.filter((job) => job.isResultDropped);
+    await expect(jobs.result(id)).rejects.toMatchObject({ code: "DISK_FULL" });
+    expect(warnings.join()).toContain("completed without its result");
   });
 
   it("lets every job fail and retry, for a worker that starts afterwards too", async () => {

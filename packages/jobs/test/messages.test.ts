@@ -32,10 +32,11 @@ describe("the mailbox", () => {
   });
 
   it.each([
-    { count: 1_000, bytes: 1 },
+    { count: 50, bytes: 1 },
     { count: 16, bytes: 999_000 },
   ])("refuses more than $count messages of $bytes bytes", async ({ count, bytes }) => {
     const { jobs } = await testQueue();
+    await jobs.configure({ stepsMax: 50 });
     const { id } = await jobs.add(null);
     for (const _ of numbers(count)) await jobs.post(id, "x".repeat(bytes));
     await expect(jobs.post(id, "x".repeat(bytes))).rejects.toThrow(
@@ -146,8 +147,8 @@ describe("a graceful cancellation", () => {
     });
     const { id } = await jobs.add(null);
     await until(id, "delayed");
-    for (const _ of numbers(2)) {
-      expect(await jobs.cancel(id, { graceful: true })).toBe(true);
+    for (const isFirst of [true, false]) {
+      expect(await jobs.cancel(id, { graceful: true })).toBe(isFirst);
       expect((await until(id, "delayed")).waitingFor).toEqual([
         { kind: "signal", name: "confirmed" },
       ]);

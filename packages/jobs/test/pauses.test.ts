@@ -5,7 +5,14 @@ import { acquireLock, transact, tryLock, withLock } from "@d-engine/coordination
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type Job, queue } from "../src/index.js";
 import { gate, testQueue } from "./engine-bed.js";
-import { forever, numbers, type QueueBed, skewedClient, withQueue } from "./queue-bed.js";
+import {
+  forever,
+  numbers,
+  type QueueBed,
+  skewedClient,
+  withQueue,
+  withWarnings,
+} from "./queue-bed.js";
 
 const dayMs = 86_400_000;
 
@@ -75,7 +82,15 @@ describe("a wait where the job cannot pause", () => {
   it.each<[string, Enclose]>([
     ["while it holds a lock", (client, _, work) => withLock(client, "l", work)],
     ["while it holds a transaction", (client, _, work) => transact(client, work)],
-    ["inside a step", (_, job, work) => job.step("outer", work)],
+    [
+      "while it holds a lock",
+      (client, _, work) =>
+        withLock(
+          client,
+          "l",
+          () => new Promise((...ends) => void setImmediate(() => work().then(...ends))),
+        ),
+    ],
     [
       "while it holds a lock",
       async (client, _, work) => {
@@ -96,6 +111,49 @@ describe("a wait where the job cannot pause", () => {
     await using lock = await tryLock(client, "l");
     expect([lock?.isHeld, worker.stats.claimed]).toEqual([true, 2]);
   });
+
+  it(
+    "keeps the slot inside a step however long it is, and warns",
+    withWarnings(async (bed, warnings) => {
+      const worker = bed.work((job) =>
+        job.step("outer", async () => {
+          await job.sleep("nap", 60_000);
+          return await job.child("inner", "kids", 2);
+        }),
+      );
+      queue<number>(bed.client, "kids").work(({ data }) => 2 * data);
+      expect(await bed.jobs.result((await bed.jobs.add(null)).id)).toBe(4);
+      expect(worker.stats.claimed).toBe(1);
+      expect(warnings).toEqual(
+        ["nap", "inner"].map((name) => expect.stringMatching(`${name}.* keeps its slot`)),
+      );
+    }),
+  );
+
+  it(
+    "keeps the handler alive through a short backoff, so that it gives a permit back",
+    withQueue(async (bed) => {
+      let permits = 1;
+      const flaky = ({ attempt }: { attempt: number }) =>
+        attempt < 3 ? Promise.reject(new Error("503")) : "done";
+      const worker = bed.work(async (job) => {
+        permits -= 1;
+        return await job.step("call", flaky, { attempts: 3 }).finally(() => permits++);
+      });
+      const { id } = await bed.jobs.add(null, { backoff: { fixedMs: 5_000 }, timeoutMs: 1_000 });
+      expect([await bed.jobs.result(id), permits, worker.stats.claimed]).toEqual(["done", 1, 1]);
+    }),
+  );
+
+  it(
+    "warns if a replay makes no call for long",
+    withWarnings(async (bed, warnings) => {
+      let runs = 0;
+      bed.work((job) => (++runs === 1 ? job.sleep("nap", 100) : bed.cluster.advance(11_000)));
+      await bed.jobs.result((await bed.jobs.add(null)).id);
+      expect(warnings).toEqual([expect.stringContaining("has reached no step in 10000 ms")]);
+    }),
+  );
 
   it(
     "releases a lock that another branch held when the job paused",

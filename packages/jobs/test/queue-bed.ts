@@ -1,3 +1,4 @@
+import { onTestFinished, vi } from "vitest";
 import { type SimulatedCluster, simulate } from "../../testing/src/index.js";
 import { type JobAttempt, type JobHandler, queue, type WorkOptions } from "../src/index.js";
 
@@ -50,6 +51,18 @@ export class QueueBed {
 export function withQueue(test: (bed: QueueBed) => Promise<void>, nodes = 1) {
   const options = { seed: 1, nodes, electionTimeoutMs: 200, segmentBytes: 4 * 1024 * 1024 };
   return async () => void (await simulate(options, (cluster) => test(new QueueBed(cluster))));
+}
+
+/** Like `withQueue`, and collects the process warnings. */
+export function withWarnings(test: (bed: QueueBed, warnings: string[]) => Promise<void>) {
+  return withQueue((bed) => {
+    const warnings: string[] = [];
+    const spy = vi.spyOn(process, "emitWarning").mockImplementation((warning) => {
+      warnings.push(String(warning));
+    });
+    onTestFinished(() => spy.mockRestore());
+    return test(bed, warnings);
+  });
 }
 
 export const CLUSTER_FAULTS = [

@@ -6,7 +6,13 @@ import { forever, numbers, withQueue } from "./queue-bed.js";
 const dayMs = 86_400_000;
 const quickly = { backoff: { fixedMs: 0 } };
 
+/** A copy cannot get this class back, because of its private field. */
 class Declined extends Error {
+  readonly #id = 1;
+  get id() {
+    return this.#id;
+  }
+
   override name = "Declined";
   readonly body = "x".repeat(9_000);
   readonly response = { status: 402, socket: new Map() };
@@ -154,7 +160,13 @@ describe("a step without attempts", () => {
       });
     jobs.work(handler, { onError });
     expect(await jobs.result((await jobs.add(null, { attempts: 3, ...quickly })).id)).toBe("card");
-    expect(warnings).toEqual(notifies ? [expect.stringContaining("the option attempts")] : []);
+    expect(warnings).toEqual(
+      notifies
+        ? [/will run again.*option undo/, /without reaching/].map((text) =>
+            expect.stringMatching(text),
+          )
+        : [],
+    );
   });
 
   it("runs again without using an attempt if its replayed error leaves the handler", async () => {
@@ -291,7 +303,7 @@ describe("retry", () => {
     expect(calls.join()).toBe("card,wallet,mail,text,mail,text");
   });
 
-  it("needs fromStep after a refund, which renews the keys of the steps that had succeeded", async () => {
+  it("needs fromStep after a refund, which renews the keys of the steps that may have been undone", async () => {
     const { jobs, onError, until } = await testQueue();
     const { calls, keys, step } = services({ ship: 1 });
     const handler = async (job: Job<unknown>) => {
@@ -312,7 +324,7 @@ describe("retry", () => {
     expect(await jobs.retry(id, { fromStep: "charge" })).toBe(true);
     expect(await jobs.result(id)).toEqual([1, 2]);
     expect(calls.join()).toBe("check,charge,ship,refund,charge,ship");
-    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 2, 3, 4, 2]);
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 2, 3, 4, 5]);
   });
 });
 

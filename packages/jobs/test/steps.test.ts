@@ -70,8 +70,8 @@ describe("step", () => {
   });
 
   it.each<[string, (job: Job<unknown>) => Promise<unknown>]>([
-    ['"a" is used twice', (job) => job.step("a", () => 1).then(() => job.sleep("a", 1))],
-    ["1000 steps", (job) => Promise.all(numbers(1_001).map((n) => job.step(`s${n}`, () => n)))],
+    ['"a" is used twice', (job) => Promise.all([job.step("a", () => 1), job.sleep("a", 1)])],
+    ["10000 steps", (job) => Promise.all(numbers(10_001).map((n) => job.sleep(`s${n}`, 1)))],
     ['step "a" cannot be stored as JSON', (job) => job.step("a", () => 1n)],
     ["the limit is 1000000", (job) => job.step("a", () => "x".repeat(1e6))],
     [
@@ -94,16 +94,30 @@ describe("step", () => {
     expect((await jobs.get(id))!.attempts).toBe(1);
   });
 
-  it("warns about job.onComplete inside it, but not after it", async () => {
-    const { jobs, warnings } = await testQueue();
+  it("commits the writes of job.onComplete inside it with its result, and only those of its last attempt", async () => {
+    const { jobs, client, until } = await testQueue();
+    const work = (job: Job<unknown>, attempt: number) => {
+      job.onComplete((tx) => tx.put(`written/${attempt}`, ""));
+      if (attempt === 1) throw new Error("503");
+    };
     jobs.work(async (job) => {
-      await job.step("a", () => job.data && job.onComplete(() => undefined));
-      job.onComplete(() => undefined);
+      await job.step("a", ({ attempt }) => work(job, attempt), { attempts: 2 });
+      await job.waitFor("go");
     });
-    await jobs.result((await jobs.add(false)).id);
+    await until((await jobs.add(null, { backoff: { fixedMs: 0 } })).id, "delayed");
+    expect(await client.getMulti(["written/1", "written/2"])).toEqual([
+      undefined,
+      new Uint8Array(),
+    ]);
+  });
+
+  it("warns if its result loses a Map or a Set", async () => {
+    const { jobs, warnings } = await testQueue();
+    jobs.work((job) => job.step("a", () => ({ seen: new Set(job.data), plain: {} })));
+    await jobs.result((await jobs.add([])).id);
     expect(warnings).toEqual([]);
-    await jobs.result((await jobs.add(true)).id);
-    expect(warnings).toEqual([expect.stringContaining("use the step's onComplete option")]);
+    expect(await jobs.result((await jobs.add([1])).id)).toEqual({ seen: {}, plain: {} });
+    expect(warnings).toEqual([expect.stringContaining("Set")]);
   });
 
   it("is refused once the job is canceled", async () => {

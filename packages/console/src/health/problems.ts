@@ -111,6 +111,11 @@ export function queueProblems(queue: AnyQueueStatus, now: number): Problem[] {
       message: `${jobs} ${reason.message}`,
     });
   }
+  if (queue.failedUndos) {
+    const jobs = counted(queue.failedUndos, "job has", "jobs have");
+    const message = `${jobs} failed to undo some steps. A retry continues the undoing.`;
+    problems.push({ severity: "error", area, name, message });
+  }
   if (lastFailedAt !== undefined && now - lastFailedAt < failingMs) {
     const jobs = counted(counts.failed, "job has", "jobs have");
     problems.push({

@@ -171,12 +171,22 @@ export const checkConfigure = declareCall("configure", {
     rate: isRate,
     groupConcurrency: isIntegerIn(1, 1_000),
     jobsMax: isIntegerIn(1, 5_000_000),
+    stepsMax: isIntegerIn(1, 1_000_000),
     keep: isNested<NonNullable<QueueSettings["keep"]>>({
       completed: isRetention,
       failed: isRetention,
     }),
   }),
 });
+const isErrorClasses = checkOf("a list of classes that extend Error", (value) => {
+  return Array.isArray(value) && value.every((one) => typeof one === "function" && one.prototype);
+});
+const isInlineHandler = checkOf(
+  "a function if errors is set; a file exports its errors",
+  (value) => {
+    return typeof value === "function";
+  },
+);
 const workChecks: FieldChecks<Omit<BatchOptions<unknown>, "size" | "waitMs">> = {
   concurrency: isIntegerIn(1, 10_000),
   ttlMs: isNumber,
@@ -195,6 +205,7 @@ const checkWorkArguments = declareCall("work", {
     isolation: isOneOf("thread", "process"),
     stepDefaults: isNested<StepDefaults>(attemptChecks),
     checkReplay: isBoolean,
+    errors: isErrorClasses,
   }),
 });
 const isFileToIsolate = checkOf("the path or URL of a file if isolation is set", (value) => {
@@ -202,9 +213,13 @@ const isFileToIsolate = checkOf("the path or URL of a file if isolation is set",
 });
 
 /** Checks the arguments of `work`. */
-export function checkWork(handler: unknown, options?: Pick<WorkOptions<never>, "isolation">): void {
+export function checkWork(
+  handler: unknown,
+  options?: Pick<WorkOptions<never>, "isolation" | "errors">,
+): void {
   checkWorkArguments({ handler, options });
   if (options?.isolation) isFileToIsolate(handler, "work", "handler");
+  if (options?.errors) isInlineHandler(handler, "work", "handler");
 }
 
 const isBatchSize = isIntegerIn(1, 1_000);
@@ -237,7 +252,11 @@ export function checkStepName(kind: string, name: unknown): void {
 
 export const checkStep = declareCall("step", {
   work: isFunction,
-  options: isOptions<StepOptions<unknown>>({ ...attemptChecks, onComplete: isFunction }),
+  options: isOptions<StepOptions<unknown>>({
+    ...attemptChecks,
+    onComplete: isFunction,
+    undo: isFunction,
+  }),
 });
 /** A negative delay is over. */
 const isWaitTime = checkOf("a number of milliseconds, up to 36500 days", (value) => {

@@ -9,6 +9,7 @@ export interface JobAttempt<Data> {
   readonly group: string | undefined;
   /** Starts at 1. */
   readonly attempt: number;
+  /** The number of the last attempt. It rises when a new step gives the failed attempts back. */
   readonly attemptsMax: number;
 }
 
@@ -70,8 +71,9 @@ export interface BatchJob<Data> extends JobAttempt<Data> {
  * from the top. A finished step does not run again, but returns its stored result. Put side
  * effects, reads, the time and random numbers in steps, so that each run takes the same path.
  *
- * A job may have up to 1,000 steps. Each step needs a different name of up to 400 bytes. A job that
- * breaks these rules fails without a retry.
+ * A name has up to 400 bytes. It may be used again once the call before has finished, and then gets a
+ * number, as in `charge:2`. A job may have 10,000 steps; see `stepsMax`. A job that breaks these rules
+ * fails without a retry, and without reaching a `catch`.
  */
 export interface Job<Data> extends BatchJob<Data> {
   /**
@@ -164,9 +166,10 @@ export interface Job<Data> extends BatchJob<Data> {
    * Adds up to 100,000 child jobs to a queue exactly once, waits until all have ended, and returns
    * their results in order. The worker runs other jobs meanwhile. Each child's result may take 32
    * MiB divided by the number of children. When this job ends for any reason, its unfinished
-   * children are canceled. While the queue is at `jobsMax`, this job waits for room.
+   * children are canceled, gracefully if it has failed. While the queue is at `jobsMax`, this job waits for room.
    *
-   * The children's data must be the same each time that the handler starts, or this job fails.
+   * The children's data must be the same each time that the handler starts, apart from new fields.
+   * Otherwise this job fails. `retry` accepts the change, and keeps the children as they are.
    *
    * @example
    * const sizes = await job.children("resize", images, paths.map((path) => ({ data: { path } })));
@@ -256,6 +259,26 @@ export interface StepOptions<Value> extends StepDefaults {
    * fails as if its function had thrown.
    */
   readonly onComplete?: (tx: Transaction, result: Value) => unknown;
+  /**
+   * Undoes the step if the job does not complete: if its last attempt fails, if it is canceled, or if its
+   * parent ends. The functions of a job run one at a time, newest first, each with 20 attempts and the
+   * step's `backoff` and `timeoutMs`. The job is `failed` or removed only afterward.
+   *
+   * `result` is `undefined` if the step has begun but stored no result. It may still have had its effect.
+   * The function cannot call steps or waits. A step inside another step cannot have this option.
+   *
+   * @example
+   * await job.step("charge", () => charge(job.data.card), {
+   *   undo: (receipt) => console.log("refunding", receipt),
+   * });
+   */
+  readonly undo?: (result: Value | undefined, context: UndoContext) => unknown;
+}
+
+/** The second argument of `undo`. The attempt and the `idempotencyKey` are those of the undo itself. */
+export interface UndoContext extends StepContext {
+  /** The key that the step has used. It identifies a request whose response was lost. */
+  readonly stepIdempotencyKey: string;
 }
 
 /** Options for `waitFor` and `receive`. */

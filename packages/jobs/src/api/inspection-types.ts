@@ -18,6 +18,8 @@ export interface StepInfo {
   readonly kind: "step" | "sleep" | "signal" | "children";
   /** Set for a `signal` that is a call of `receive`. */
   readonly isMessage?: true;
+  /** Set for a `step` that is the undo of another. Its name is like `undo charge`. */
+  readonly isUndo?: true;
   /** The name that the handler has given to the step. */
   readonly name: string;
   /**
@@ -66,6 +68,8 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
   readonly attemptLog: readonly AttemptInfo[];
   /** The steps in the order in which the handler reached them. */
   readonly steps: readonly StepInfo[];
+  /** The values of the messages that the job has not received, in order. Set only if there are any. */
+  readonly unreadMessages?: readonly unknown[];
 }
 
 /** A registered worker. */
@@ -113,6 +117,8 @@ export interface QueueStatus<State extends string = JobState> {
   readonly oldestWaitingAt: number | undefined;
   /** When the newest of the failed jobs failed. */
   readonly lastFailedAt: number | undefined;
+  /** How many of the failed jobs could not undo their steps. Set only if there are any. */
+  readonly failedUndos?: number;
   /** Why the next job does not start. `undefined` if no job is waiting or overdue. */
   readonly reason: JobReason | undefined;
 }

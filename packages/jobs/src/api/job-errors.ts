@@ -104,7 +104,7 @@ export class StepFailedError extends Error {
   readonly step: string;
   /** How often the step has failed. */
   readonly attempts: number;
-  /** A copy of the last error, with its name, message and plain fields, but without its class. */
+  /** A copy of the last error, with its name, message and plain fields, and its class if that is known; see `errors` of `work`. */
   declare readonly cause: Error & Readonly<Record<string, unknown>>;
 
   constructor(step: string, attempts: number, cause: Error) {

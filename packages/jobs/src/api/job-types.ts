@@ -120,7 +120,8 @@ export interface PostOptions extends ChangeOptions {
 export interface RetryOptions {
   /**
    * Forgets the step or wait with this name, and all that began after it had ended. They run again.
-   * Steps that had succeeded get new idempotency keys. For steps that ran side by side, pass a list. An
+   * Their output is marked as outdated. Steps get new idempotency keys if they had succeeded, or if other
+   * steps have followed their failure. For steps that ran side by side, pass a list. An
    * empty list runs only the failed step again, whatever the handler did after the failure.
    */
   readonly fromStep?: string | readonly string[];
@@ -195,6 +196,8 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly waitingFor?: readonly JobWait[];
   /** The job that has added this one as its child. */
   readonly parent?: { readonly queue: string; readonly id: string };
+  /** Set once the job has begun to undo its steps. Meanwhile it is `waiting`, `active` or `delayed`. */
+  readonly undo?: JobUndo;
   /** Why the job is not running. Set only by `inspect`, and by `list` with `explain`. */
   readonly reason?: JobReason;
   /**
@@ -206,6 +209,16 @@ export interface JobInfo<Data = unknown, Result = unknown> {
     readonly startedAt: number;
     readonly attempt: number;
   }[];
+}
+
+/** How far a job has got with undoing its steps. */
+export interface JobUndo {
+  /** After `failed`, `retry` continues the undoing. After `done`, it starts at the first undone step. */
+  readonly state: "running" | "done" | "failed";
+  /** How often the current undo has failed. */
+  readonly failures: number;
+  /** The last of those errors. Its `step` is like `undo charge`. */
+  readonly error: JobError | undefined;
 }
 
 /** Why a job is not running, or why the waiting jobs of a queue do not start. */
@@ -345,6 +358,12 @@ export interface QueueSettings {
    * @defaultValue 100000
    */
   readonly jobsMax?: number;
+  /**
+   * The most steps and waits of one job, and the most signals and messages, from 1 to 1,000,000. Every
+   * replay of a job takes time in proportion to its steps.
+   * @defaultValue 10000
+   */
+  readonly stepsMax?: number;
   /**
    * The finished jobs that workers keep. They remove the rest about a second later.
    * @defaultValue 1,000 completed jobs for an hour; 10,000 failed jobs for 7 days

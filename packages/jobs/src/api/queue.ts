@@ -253,7 +253,7 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * if (!(await videos.send(id, "approved", { by: "ann" }))) console.log("too late");
-   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has 1,000 signals;
+   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has `stepsMax` signals;
    *   `DISK_FULL`; `VERSION_MISMATCH` if the worker that runs the job is too old to support signals
    */
   async send(id: string, name: string, value?: unknown, options?: ChangeOptions): Promise<boolean> {
@@ -274,7 +274,7 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * await videos.post(id, { comment: "Nice!" }, { id: "webhook-17" });
-   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has been sent 1,000
+   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has been sent `stepsMax`
    *   messages or 16 MiB; `DISK_FULL`; `VERSION_MISMATCH` if a worker of the queue is too old
    */
   async post(id: string, value?: unknown, options?: PostOptions): Promise<boolean> {
@@ -452,7 +452,10 @@ export class Queue<Data = unknown, Result = unknown> {
    * `job.signal` aborts. The job is then removed when the handler ends, or after five seconds, and
    * its `onComplete` writes are dropped. Resolves to false if there is no such job.
    *
-   * With `graceful`, the handler gets a `JobCanceledError` instead, so that it can undo its work.
+   * If steps of the job have an `undo`, a worker runs those first, and the job is removed afterward.
+   *
+   * With `graceful`, the handler gets a `JobCanceledError`, which it can catch. That happens only once,
+   * so a later graceful call resolves to false.
    *
    * @example
    * await videos.cancel(id, { graceful: true });
@@ -464,7 +467,7 @@ export class Queue<Data = unknown, Result = unknown> {
     return await changeJob(this.#store, id, repair, options?.tx ?? undefined);
   }
 
-  /** Like `cancel`, but also removes a completed or failed job. */
+  /** Like `cancel`, but it skips the undoing of steps, and also removes a completed or failed job. */
   remove(id: string, options?: ChangeOptions): Promise<boolean> {
     return this.#changeJob("remove", id, removeJob, options);
   }
@@ -473,6 +476,9 @@ export class Queue<Data = unknown, Result = unknown> {
    * Puts a failed job at the back of the queue, even if the queue is full. The job gets all its
    * attempts again, and keeps its finished steps. The step that has failed the job runs again.
    * Failed and unfinished children continue too, with their ids and their finished steps.
+   *
+   * If the job has undone its steps, it starts at the first of them, with new idempotency keys. If an undo
+   * has failed, the job only continues its undoing.
    *
    * Resolves to false if there is no failed job with this id. It also resolves to false if an
    * unfinished job with the same `dedupe` key has newer data.

@@ -35,8 +35,9 @@ export interface WorkOptions<Data> {
   readonly ttlMs?: number;
   /**
    * Called for every attempt that fails. It is also called when this worker recovers the job of a
-   * worker that has died. `isFinal` says that the job is now `failed`. If a step was the cause,
-   * `step` is its name, and `stepAttempt` counts its failures in a row. A closing engine waits for the call.
+   * worker that has died. `isFinal` says that no attempt is left: the job is now `failed`, or will be
+   * once its steps are undone. If a step or an undo was the cause, `step` is its name, and `stepAttempt`
+   * counts its failures in a row. A closing engine waits for the call.
    * @defaultValue prints a process warning
    */
   readonly onError?: (
@@ -48,7 +49,7 @@ export interface WorkOptions<Data> {
    * Adds writes to the transaction in which a job becomes `failed`, so they happen exactly once. That
    * includes a last attempt that ends in a timeout or a crash. It may run several times, like the
    * function of `transact`. If it throws or takes over 30 seconds, the job fails without its writes,
-   * and the worker warns.
+   * and the worker warns. After steps were undone, `error` has only the original's name, message and stack.
    *
    * @example
    * mails.work((job) => send(job.data), {
@@ -72,6 +73,19 @@ export interface WorkOptions<Data> {
    */
   readonly stepDefaults?: StepDefaults;
   /**
+   * The classes of errors that the handler tests with `instanceof`. A stored error gets its class back, by
+   * the class's name, in a replay and as the `cause` of a `StepFailedError`. A handler file exports this
+   * list instead, as `errors`.
+   *
+   * @example
+   * class Bounced extends Error {}
+   * mails.work((job) => job.step("send", () => send(job.data)), { errors: [Bounced] });
+   * @defaultValue the built-in classes, and those that steps have thrown in this process
+   */
+  readonly errors?: readonly (abstract new (
+    ...args: never[]
+  ) => Error)[];
+  /**
    * For tests. Starts the handler again after every step, and fails the job if the handler then takes
    * another path. That exposes a read, a date or a random number outside a step.
    *
@@ -94,7 +108,7 @@ export interface WorkOptions<Data> {
 
 /** Options for `workInBatches`. Here `concurrency` counts batches, not jobs. */
 export interface BatchOptions<Data>
-  extends Omit<WorkOptions<Data>, "isolation" | "stepDefaults" | "checkReplay"> {
+  extends Omit<WorkOptions<Data>, "isolation" | "stepDefaults" | "checkReplay" | "errors"> {
   /** The most jobs in a batch, from 1 to 1,000. */
   readonly size: number;
   /**

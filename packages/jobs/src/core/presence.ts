@@ -35,6 +35,8 @@ export interface WorkerCard {
   readonly slots: number;
   /** Set by workers of `queue()` since 0.5.0. */
   readonly readsJournals?: true;
+  /** Set by workers of `queue()` since 0.6.0. */
+  readonly undoes?: true;
   /** The `limiter` of a BullMQ worker. */
   readonly rate?: { readonly max: number; readonly perMs: number };
 }

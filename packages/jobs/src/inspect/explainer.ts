@@ -17,6 +17,7 @@ import { spanOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { readIndex } from "../store/read-index.js";
 import { type JobHead, readHeads } from "../store/read-jobs.js";
+import { UNDO_ATTEMPTS } from "../store/undoing.js";
 import type { QueueCapacity } from "./read-capacity.js";
 import {
   capacityReason,
@@ -26,6 +27,7 @@ import {
   lostWorkerReason,
   overdueReason,
   timeText,
+  withUndo,
 } from "./reasons.js";
 
 /** The jobs that a group has admitted. */
@@ -53,7 +55,13 @@ export class Explainer {
   }
 
   /** Resolves to `undefined` for a job that is running or has completed. */
-  async ofJob({ id, record, active }: JobHead): Promise<JobReason | undefined> {
+  async ofJob(job: JobHead): Promise<JobReason | undefined> {
+    const reason = await this.#ofState(job);
+    const { state = "declared", error } = job.record.undo ?? {};
+    return reason && state !== "declared" ? withUndo(reason, { state, error }) : reason;
+  }
+
+  async #ofState({ id, record, active }: JobHead): Promise<JobReason | undefined> {
     if (active !== undefined) {
       const { workers, workerCount } = this.#capacity;
       const isGone =
@@ -121,6 +129,13 @@ export class Explainer {
       const others = rest.map(({ message }) => message.replace(/^It is/, "It is also"));
       return { ...first!, message: [first!.message, ...others].join(" ") };
     }
+    const { undo } = record;
+    if (undo?.error !== undefined && isBackingOff(record))
+      return delayReason(runAt, {
+        attempt: undo.failures!,
+        attemptsMax: UNDO_ATTEMPTS,
+        error: undo.error,
+      });
     if (error === undefined || !isBackingOff(record)) return delayReason(runAt);
     // New data for a `dedupe` key resets the attempts.
     return delayReason(runAt, {

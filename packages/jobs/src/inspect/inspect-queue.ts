@@ -85,8 +85,8 @@ async function shown(
 export async function inspectJob(store: QueueStore, id: string): Promise<JobDetails | undefined> {
   const [job] = await readWholeJobs(store, [id]);
   if (job === undefined) return undefined;
-  const [[info], steps] = await Promise.all([explained(store, [job]), readStepLog(store, job)]);
-  return { ...info!, attemptLog: attemptsOf(job, steps), steps };
+  const [[info], log] = await Promise.all([explained(store, [job]), readStepLog(store, job)]);
+  return { ...info!, attemptLog: attemptsOf(job, log.steps), ...log };
 }
 
 async function explained(

@@ -7,7 +7,7 @@ import { type JobRecord, parse, type StoredJob } from "../store/job-record.js";
 import type { StepEntry } from "../store/journal-entry.js";
 import { type Failure, failingSince } from "./scan/failure-kind.js";
 
-/** An entry has up to about 30 KB, and a job up to 1,000 steps. */
+/** An entry has up to about 30 KB, and a job may have thousands. */
 const entriesPerRead = 200;
 
 /** Reads why each job has failed or backs off. `bytes` is how much that took. */
@@ -34,7 +34,8 @@ export async function readCurrentFailures(
 }
 
 function ownFailures(record: JobRecord): Failure[] {
-  const { state, error, waits, failedStep, finishedAt, startedAt, addedAt } = record;
+  const { state, waits, failedStep, finishedAt, startedAt, addedAt } = record;
+  const error = record.undo?.error ?? record.error;
   const isCurrent = state === "failed" || (waits === undefined && isBackingOff(record));
   if (error === undefined || !isCurrent) return [];
   const attempts = readFailures(record);

@@ -1,4 +1,4 @@
-import type { ChildInfo, StepInfo } from "../api/inspection-types.js";
+import type { ChildInfo, JobDetails, StepInfo } from "../api/inspection-types.js";
 import { describeError } from "../api/job-errors.js";
 import { readFailures } from "../store/failure-log.js";
 import { type JobRecord, NEVER, type StoredJob } from "../store/job-record.js";
@@ -9,7 +9,13 @@ import {
   type StoredStep,
 } from "../store/journal-entry.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { type Children, readJournal } from "../store/read-journal.js";
+import {
+  type Children,
+  type LoadedJournal,
+  readJournal,
+  undosInOrder,
+} from "../store/read-journal.js";
+import { isUndoing, undoName } from "../store/undoing.js";
 
 /** All that is stored about one call. */
 type LoggedStep = CallFields &
@@ -19,9 +25,17 @@ type LoggedStep = CallFields &
 const childrenListed = 50;
 
 /** Lists the steps of a job in the order in which its handler reached them. */
-export async function readStepLog(store: QueueStore, job: StoredJob): Promise<StepInfo[]> {
-  const { entries, steps, messages, children } = await readJournal(store, job);
-  const context = { now: store.now(), finishedAt: job.record.finishedAt };
+export async function readStepLog(
+  store: QueueStore,
+  job: StoredJob,
+): Promise<Pick<JobDetails, "steps" | "unreadMessages">> {
+  const journal = await readJournal(store, job);
+  const { entries, steps, messages, children } = journal;
+  const { record } = job;
+  // No wait ends once the undoing has begun.
+  const endedAt =
+    record.undo?.state === "running" ? (record.failure?.endedAt ?? store.now()) : undefined;
+  const context = { now: store.now(), finishedAt: record.finishedAt ?? endedAt };
   const calls = [...new Set([...entries.keys(), ...steps.keys()])].flatMap((key) => {
     const [entry, stored] = [entries.get(key), steps.get(key)];
     const message = entry?.kind === "message" ? entry.message : undefined;
@@ -60,7 +74,31 @@ export async function readStepLog(store: QueueStore, job: StoredJob): Promise<St
         ...(step.failures && { attempts: step.failures + Number(end.state === "done") }),
       };
     });
-  return withFailedAttempts(logged, job.record);
+  const received = new Set(
+    [...entries.values()].map((one) => one.kind === "message" && one.message),
+  );
+  const unread = messages.filter((_, at) => !received.has(at)).map(({ result }) => result);
+  return {
+    steps: [...withFailedAttempts(logged, record), ...undoLog(journal, record)],
+    ...(unread.length > 0 && { unreadMessages: unread }),
+  };
+}
+
+/** Lists the undos that have succeeded and those that are owed, once the undoing has begun. */
+function undoLog(journal: LoadedJournal, { undo, runAt, finishedAt }: JobRecord): StepInfo[] {
+  if (undo === undefined || undo.state === "declared") return [];
+  const undos = undosInOrder(journal);
+  const current = undos.find(([, { done }]) => done === undefined)?.[0];
+  return undos.map(([step, { done }]): StepInfo => {
+    const times = { startedAt: done?.since, endedAt: done?.at, until: undefined };
+    const info = { kind: "step", isUndo: true, name: undoName(step), ...times } as const;
+    if (done !== undefined)
+      return { ...info, state: "done", ...(done.failures && { attempts: done.failures + 1 }) };
+    if (step !== current || undo.error === undefined) return { ...info, state: "waiting" };
+    const { step: _, stepAttempt, ...error } = undo.error;
+    const state = undo.state === "failed" ? "failed" : "waiting";
+    return { ...info, state, endedAt: finishedAt, until: runAt, error, attempts: undo.failures! };
+  });
 }
 
 /** The journal forgets an error that has left the handler, but the job's record names its step. */
@@ -82,7 +120,7 @@ function withFailedAttempts(logged: readonly StepInfo[], record: JobRecord): Ste
   const startedAt = record.failedStepSince;
   const later = steps.findIndex((step) => (step.startedAt ?? 0) > (startedAt ?? NEVER));
   // A job that has paused since then has taken another path.
-  const isRetried = state !== "failed" && record.waits === undefined;
+  const isRetried = state !== "failed" && record.waits === undefined && !isUndoing(record);
   steps.splice(later < 0 ? steps.length : later, 0, {
     kind: "step",
     name,

@@ -1,6 +1,6 @@
 /* The sentences that say why a job is not running. Both kinds of queue use them. */
 import type { QueueStatus } from "../api/inspection-types.js";
-import type { JobError, JobReason } from "../api/job-types.js";
+import type { JobError, JobReason, JobUndo } from "../api/job-types.js";
 
 /** The facts that decide whether a queue can start a job. */
 export interface Capacity extends Pick<QueueStatus, "isPaused" | "workerCount" | "workers"> {
@@ -86,6 +86,20 @@ export function childrenReason(unfinished: number, step?: string): JobReason {
 export function failedReason(attempts: number, error: JobError | undefined): JobReason {
   const cause = error === undefined ? "." : ` with ${errorText(error)}`;
   return { kind: "failed", message: `It has failed after ${counted(attempts, "attempt")}${cause}` };
+}
+
+/** Adds to a reason how far the job has got with undoing its steps. */
+export function withUndo(
+  reason: JobReason,
+  { state, error }: Pick<JobUndo, "state"> & { readonly error?: JobError | undefined },
+): JobReason {
+  const which = error?.step === undefined ? "An undo" : `Step ${JSON.stringify(error.step)}`;
+  const text = {
+    running: "It is undoing its steps.",
+    done: "Its steps have been undone.",
+    failed: error && `${which} has failed with ${errorText(error)} A retry continues the undoing.`,
+  }[state];
+  return { ...reason, message: `${reason.message} ${text}` };
 }
 
 /** Formats a rate limit like `5 jobs per 1 min`. */

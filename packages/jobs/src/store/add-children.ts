@@ -7,6 +7,7 @@ import type { PreparedJob } from "./prepare-job.js";
 import type { QueueChange } from "./queue-change.js";
 import { type Family, retainJournal } from "./retained-journals.js";
 import { planRewind } from "./rewind.js";
+import { isUndoing, resumedUndoing } from "./undoing.js";
 
 /** Some of the `count` children of a step. */
 export interface NewChildren {
@@ -23,7 +24,8 @@ const childResultsBytesMax = 32 * 1_048_576;
 
 /**
  * Adds all the children, or runs them again. If their queue has no room for all, it adds none, and
- * returns how many would fit. It is safe to repeat.
+ * returns how many would fit. If one is still cleaning up after its cancellation, it returns 0, and must be
+ * called again. It is safe to repeat.
  */
 export async function addChildren(
   changes: JobChanges,
@@ -45,6 +47,10 @@ export async function addChildren(
   const [stored] = await Promise.all([ofParent.value<StoredStep>(key), ofChildren.basis()]);
   if (stored === undefined) draft.put(key, JSON.stringify({ since: store.now(), count, queue }));
   if (areRetried) {
+    const areEnding = await Promise.all(
+      linked.map((child) => isEnding({ ofParent, ofChildren }, child.record)),
+    );
+    if (areEnding.includes(true)) return 0;
     await Promise.all(linked.map((child) => retryChild({ ofParent, ofChildren }, child)));
     return undefined;
   }
@@ -88,6 +94,15 @@ async function readChild(ofParent: QueueChange, child: JobRecord) {
   return { open, ended, openKey, endedKey };
 }
 
+/** Whether a suspended child has yet to answer its cancellation. Only its end shows what it has undone. */
+async function isEnding({ ofParent, ofChildren }: Family, child: JobRecord): Promise<boolean> {
+  const { open } = await readChild(ofParent, child);
+  const job = open?.isSuspended ? await ofChildren.load(open.id) : undefined;
+  if (job === undefined || job.record.finishedAt !== undefined) return false;
+  if (isUndoing(job.record) || job.claim?.entry.afterCancel === "undo") return true;
+  return (await ofChildren.value(ofChildren.store.keys.cancellation(job.id))) !== undefined;
+}
+
 /** Lets a child continue with its id and its journal (rule: identity-lasts). */
 async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob): Promise<void> {
   const { draft } = ofParent;
@@ -108,7 +123,9 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
   }
   const retainedKey = ofParent.store.keys.endedChild(parent.brood, id);
   const retained = await ofParent.value<OpenChild>(retainedKey);
-  if (job === undefined || job.record.state === "failed") {
+  if (job?.record.undo?.state === "failed") {
+    ofChildren.reschedule(job, changed(job.record, { ...resumedUndoing(job.record), parent }));
+  } else if (job === undefined || job.record.state === "failed") {
     const { brood, failedStep } = open ?? retained ?? {};
     const record = job?.record ?? changed(child.record, { brood, failedStep });
     if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
@@ -124,9 +141,9 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
         { id, record: changed(record, { parent }) },
       );
     }
-    rewind();
-    if (job === undefined) ofChildren.insert(id, record, child.json);
-    else ofChildren.revive(job, { parent });
+    rewind.apply();
+    if (job === undefined) ofChildren.insert(id, changed(record, rewind.fields), child.json);
+    else ofChildren.revive(job, { ...rewind.fields, parent });
   } else if (job.claim?.entry.afterCancel === "suspend") {
     ofChildren.markActive({ ...job, claim: job.claim }, { afterCancel: "restart" });
   } else await ofChildren.extend(job, { parent });

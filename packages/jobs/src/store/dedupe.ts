@@ -2,7 +2,9 @@
  * A `dedupe` key has at most two unfinished jobs. The first may have started. The second is added only
  * then, and is delayed until the first has ended. New data goes to the last one that can still take it.
  */
+
 import type { AddResult } from "../api/job-types.js";
+import { freshAttempts } from "./attempts.js";
 import { markOrphans } from "./family.js";
 import { changed, type JobRecord, NEVER, type StoredJob } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
@@ -78,10 +80,7 @@ async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): P
     bytes,
     trace,
     dedupe: renewed,
-    attempts: 0,
-    crashes: undefined,
-    excused: undefined,
-    startedLast: undefined,
+    ...freshAttempts(old.record),
     brood: undefined,
   };
   const wanted = job.record.dedupe!;
@@ -111,13 +110,17 @@ export async function releaseDeduped(change: QueueChange, { record }: Departure)
 }
 
 /** Revives a failed job as the last of its key. Returns false if an unfinished job has newer data. */
-export async function reviveDeduped(change: QueueChange, job: StoredJob): Promise<boolean> {
+export async function reviveDeduped(
+  change: QueueChange,
+  job: StoredJob,
+  fields: Partial<JobRecord>,
+): Promise<boolean> {
   const { key, order } = job.record.dedupe!;
   const [ahead, behind] = await jobsOf(change, key);
   const last = behind ?? ahead;
   if (last !== undefined && last.record.dedupe!.order! > order!) return false;
   if (behind !== undefined) await change.remove(behind);
-  change.revive(job, ahead && heldBy(ahead));
+  change.revive(job, { ...fields, ...(ahead && heldBy(ahead)) });
   store(change, key, ahead === undefined ? [job.id] : [ahead.id, job.id]);
   return true;
 }

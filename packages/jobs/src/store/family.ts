@@ -5,11 +5,13 @@
  * A parent may have more children than one transaction can cancel. Its end therefore only writes
  * `orphans/BROOD`, and `cancelOrphans` does the rest, in the caller or in any worker of the queue.
  *
- * A parent that has failed may be retried, so its children are only suspended: they are removed like
- * canceled jobs, but their journals and their keys under `child/` stay until the parent is gone.
+ * A parent that has failed may be retried, so its children are only suspended: they are canceled, gracefully
+ * if they have begun, but their journals and their keys under `child/` stay until the parent is gone.
  */
+
 import type { JobError } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
+import type { StoredJob } from "./job-record.js";
 import type { Departure, QueueChange } from "./queue-change.js";
 import { type Family, isRetained, retainJournal } from "./retained-journals.js";
 
@@ -39,6 +41,8 @@ export interface ChildResult {
   /** Set if the child was retried on its own and has completed. A retry of the parent takes this result. */
   readonly retried?: { readonly result: string | undefined };
 }
+
+const joinedMs = { perWait: 100, max: 30_000 };
 
 export function markOrphans({ store, draft }: QueueChange, brood: string, orphans: Orphans): void {
   draft.put(store.keys.orphans + brood, JSON.stringify(orphans));
@@ -94,7 +98,8 @@ export async function reportToParent(
     const [entry, resultKey] = [entries[at], store.keys.results(id, step) + places[at]];
     // A child that is retried by hand has reported before.
     if (entry?.id !== child.id) await reportRetry(family, resultKey, child);
-    else if (child.isSuspended) {
+    else if (child.isSuspended || (entry.isSuspended && wasCanceled(child))) {
+      family.ofChildren.removedChildren.delete(child.id);
       const suspended: OpenChild = { ...entry, isSuspended: true, brood: child.record.brood };
       draft.put(prefix + places[at], JSON.stringify(suspended));
     } else {
@@ -112,8 +117,35 @@ export async function reportToParent(
   const isLast = open.count <= reported;
   draft.require({ key: { prefix }, count: isLast ? reported : { greater: reported } });
   const parent = isLast ? await change.load(id) : undefined;
-  if (parent?.record.waits?.some(({ kind, name }) => kind === "children" && name === step))
-    change.promote(parent);
+  const wait = parent?.record.waits?.find(({ kind, name }) => kind === "children" && name === step);
+  if (wait === undefined) return;
+  const haveCompleted = ended.every((child) => endOf(child).error === undefined);
+  if (wait.isJoined && haveCompleted && (await haveOthersWork(change, brood)))
+    await wakeLater(change, parent!);
+  else change.promote(parent!);
+}
+
+function wasCanceled({ record }: Departure): boolean {
+  return record.state !== "completed" && record.state !== "failed";
+}
+
+/** Whether a parent has unfinished children apart from those that end in this transaction. */
+async function haveOthersWork({ store, draft }: QueueChange, brood: string): Promise<boolean> {
+  const span = { start: store.keys.children(brood), end: store.keys.endedChild(brood, "") };
+  const { count } = await store.read(span, { countOnly: true });
+  const ending = [...draft.writes.keys()].filter((key) => key >= span.start && key < span.end);
+  if (count > ending.length) draft.require({ key: span, count: { greater: ending.length } });
+  return count > ending.length;
+}
+
+/**
+ * A parent that awaits 200 calls of `child` together would replay 200 times if each of them woke it. That it
+ * needs them all is a guess, so it is woken anyway, after a delay that grows with the cost of its replay.
+ */
+async function wakeLater(change: QueueChange, parent: StoredJob): Promise<void> {
+  const { waits, runAt } = parent.record;
+  const wakeAt = change.store.now() + Math.min(joinedMs.max, joinedMs.perWait * waits!.length);
+  if (wakeAt < runAt!) await change.extend(parent, { runAt: wakeAt });
 }
 
 /** The parent may have acted on the failure, so that stays its outcome. */

@@ -81,8 +81,9 @@ export class JobChanges implements CommitPart {
       await reportToParent({ ofParent, ofChildren }, children);
     }
     for (const change of this.#queues.values()) {
-      if (change.removedChildren.length > 0)
-        await Promise.all(change.removedChildren.map((one) => discardUnlessRetained(change, one)));
+      const removed = [...change.removedChildren.values()];
+      if (removed.length > 0)
+        await Promise.all(removed.map((one) => discardUnlessRetained(change, one)));
     }
   }
 }

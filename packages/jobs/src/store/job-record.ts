@@ -6,6 +6,11 @@ import type { TraceCarrier } from "../api/trace-context.js";
 /** The version of a job that 0.3.0 can handle, and that of a job which uses a later feature. */
 export const PLAIN = 1;
 export const EXTENDED = 2;
+/**
+ * The version under which a job with `undo` is stored. It is `EXTENDED` in every other way. Older releases
+ * refuse to read it, because they would cancel it without undoing, or retry it after a refund.
+ */
+const WITH_UNDO = 3;
 
 /** The `runAt` of a job that waits without a deadline. */
 export const NEVER = TIME_MAX;
@@ -26,6 +31,8 @@ export interface JobRecord {
   /** The number of attempts that have ended. */
   readonly attempts: number;
   readonly attemptsMax: number;
+  /** The number of attempts that progress has given back. `attemptsMax` includes them. */
+  readonly attemptsEarned?: number | undefined;
   readonly group?: string | undefined;
   /** Whether the job has started and still holds a slot of its group. */
   readonly hasSlot?: true | undefined;
@@ -71,6 +78,19 @@ export interface JobRecord {
   readonly brood?: string | undefined;
   /** The step whose stored failure has failed the job. */
   readonly failedStep?: string | undefined;
+  /** Set once a step has declared an `undo`. See undoing.ts. */
+  readonly undo?: UndoState | undefined;
+  /** Set once a message has been posted, so that the job's end checks for unread ones. */
+  readonly hasMail?: true | undefined;
+}
+
+export interface UndoState {
+  readonly state: "declared" | "running" | "done" | "failed";
+  /** Whether the job is removed once it is undone. Otherwise it fails. */
+  readonly isCanceled?: true | undefined;
+  /** The number of failed attempts since the last undo that succeeded, and the last error. */
+  readonly failures?: number | undefined;
+  readonly error?: JobError | undefined;
 }
 
 export interface StoredWait extends JobWait {
@@ -78,6 +98,8 @@ export interface StoredWait extends JobWait {
   readonly why?: string | undefined;
   /** Set if the step's last attempt has failed: when the job paused after that. */
   readonly failedAt?: number | undefined;
+  /** Set for children that the handler awaits together with all its other children. */
+  readonly isJoined?: true | undefined;
 }
 
 export interface StoredPause {
@@ -160,12 +182,17 @@ export interface ActiveEntry extends Entry {
   readonly from: string;
   readonly startedAt: number;
   readonly isCanceled?: true;
-  /** Set if the job was canceled because its parent has failed. `restart` if that was retried since. */
-  readonly afterCancel?: "suspend" | "restart" | undefined;
+  /**
+   * What happens to a canceled job instead of its removal: `suspend` if its parent has failed, `restart`
+   * if that parent has been retried since, and `undo` if it has steps to undo.
+   */
+  readonly afterCancel?: "suspend" | "restart" | "undo" | undefined;
   /** Whether the job was canceled gracefully during this run. */
   readonly isCanceling?: true;
   /** Whether its parent has ended since. A run without steps is then canceled outright. */
   readonly isOrphan?: true;
+  /** Set with `isOrphan` if the job had stored no step by then. */
+  readonly hasNoSteps?: true | undefined;
   /** Set after its worker has died, if that must not fail the job. */
   readonly isExcused?: true;
 }
@@ -239,6 +266,11 @@ export function missingPart(id: string, part: "data" | "record"): EngineError {
 export function parseRecord(bytes: Uint8Array): JobRecord {
   const record = parse<JobRecord>(bytes);
   if (record.version === PLAIN || record.version === EXTENDED) return record;
-  const message = `the job has format ${record.version}, but this release reads up to ${EXTENDED}; upgrade d-engine`;
+  if (record.version === WITH_UNDO) return changed(record, { version: EXTENDED });
+  const message = `the job has format ${record.version}, but this release reads up to ${WITH_UNDO}; upgrade d-engine`;
   throw new EngineError("VERSION_MISMATCH", message);
+}
+
+export function recordJson(record: JobRecord): string {
+  return JSON.stringify(record.undo ? changed(record, { version: WITH_UNDO }) : record);
 }

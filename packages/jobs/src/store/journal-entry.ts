@@ -3,8 +3,11 @@
  *
  *   cancel          the time of a graceful cancellation
  *   log/KIND/NAME   a `JournalEntry`, which only the job's worker and `retry` write
+ *   log/guard/      the name of the step that a replay must reach before it starts a new one
+ *   log/undo/NAME   an `UndoEntry`
  *   mail/INDEX      a message; see mailbox.ts
  *   own/KIND/NAME   a `StoredStep`: what has happened, whether or not the handler has seen it
+ *   own/undo/NAME   an undo that has succeeded
  *   result/…        the results of children; see family.ts
  *
  * A step that has succeeded has its entry inside its `StoredStep`, so that it costs one put. That entry
@@ -14,8 +17,8 @@
  * 0.4.0 wrote only `own/` and `result/`. A run gives those outcomes their entries as it reaches them.
  */
 
-/** The most steps of a job, and the most signals or messages that it can be sent. */
-export const STEPS_MAX = 1_000;
+/** See `Journal.guard`. */
+export const GUARD_KEY = "guard/";
 
 /** The JSON of a result, a signal or a message. With its envelope it fits in a default value. */
 export const RESULT_BYTES_MAX = 1_000_000;
@@ -47,6 +50,8 @@ export type StoredError =
       readonly fields?: object | undefined;
       /** Whether the error had a class of its own, or fields that are not plain. */
       readonly isLossy?: true | undefined;
+      /** The names of its class and of that class's ancestors, up to `Error`. */
+      readonly classes?: readonly string[] | undefined;
       readonly cause?: StoredError | undefined;
     }
   | { readonly value?: unknown };
@@ -71,6 +76,8 @@ export interface CallFields {
   readonly isInserted?: true | undefined;
   /** The outermost step whose function made the call. A replay skips the call with that step. */
   readonly within?: string | undefined;
+  /** The innermost such step. 0.5.0 did not store it. */
+  readonly parent?: string | undefined;
   /** When the call began and ended. */
   readonly since?: number | undefined;
   readonly at?: number | undefined;
@@ -87,6 +94,8 @@ export interface StepEntry extends CallFields {
   readonly until?: number | undefined;
   /** The `order` of a failure that was cleared because it left the handler. */
   readonly clearedOrder?: number | undefined;
+  /** Those failures, if the job has an `undo`. The steps in a `catch` block may have one too. */
+  readonly cleared?: { readonly error: StoredError; readonly count: number } | undefined;
   /** How often `retry` has renewed the idempotency key, of which this number is a part. */
   readonly generation?: number | undefined;
   /** Set if the worker has killed the step's thread or process at its timeout. The next run counts that. */
@@ -109,10 +118,29 @@ export interface ChildrenEntry extends CallFields {
   readonly kind: "children";
   /** A hash of the children's data. */
   readonly digest?: string | undefined;
+  /** The fields that the data had, so that a replay can leave out those that a deploy has added. */
+  readonly shape?: DataShape | undefined;
+  /** Set if `retry` has accepted that the list differs from the one that the children have got. */
+  readonly isAccepted?: true | undefined;
   /** Whether failed children are part of the result, which the handler may have seen before a crash. */
   readonly allSettled?: true | undefined;
   /** Whether the children that have failed are to run again. */
   readonly isRetried?: true | undefined;
+}
+
+/** The fields of some objects, each with the shape of its values. Arrays have the shape of their items. */
+export interface DataShape {
+  readonly [field: string]: DataShape;
+}
+
+/**
+ * Says that a step with the option `undo` has begun. It is stored before the step's function is called,
+ * because a step without a result may still have had its effect.
+ */
+export interface UndoEntry extends Pick<CallFields, "lagMs">, Pick<StepEntry, "generation"> {
+  /** As in the step's entry. Undos run in the reverse order of this, and then of `index`. */
+  readonly after: number;
+  readonly index: number;
 }
 
 export function isStep(entry: JournalEntry | undefined): entry is StepEntry {
@@ -167,9 +195,10 @@ export function parseEntryKey(key: string): { kind: CallKind | "failure"; name: 
 /** Returns an entry without its outcome and its times, for a call that is to run again. */
 export function reopened<Entry extends JournalEntry>(entry: Entry): Entry;
 export function reopened(entry: JournalEntry): JournalEntry {
-  const { after, lagMs, isConcurrent, isInserted, within } = entry;
-  const position = { after, lagMs, isConcurrent, isInserted, within };
+  const { after, lagMs, isConcurrent, isInserted, within, parent } = entry;
+  const position = { after, lagMs, isConcurrent, isInserted, within, parent };
   if (isStep(entry)) return { kind: "step", ...position, generation: entry.generation };
-  if (entry.kind === "children") return { kind: "children", ...position, digest: entry.digest };
-  return { kind: entry.kind, ...position };
+  if (entry.kind !== "children") return { kind: entry.kind, ...position };
+  const { digest, shape, isAccepted } = entry;
+  return { kind: "children", ...position, digest, shape, isAccepted };
 }

@@ -8,9 +8,14 @@
  * A message stays when it is received: the journal entry of the `receive` names its index.
  */
 import { EngineError } from "@d-engine/core";
-import { finishedStep, STEPS_MAX } from "./journal-entry.js";
+import { parse } from "./job-record.js";
+import type { WaitEntry } from "./journal-entry.js";
+import { finishedStep } from "./journal-entry.js";
 import { refuseOlderWorkers } from "./older-workers.js";
 import type { QueueChange } from "./queue-change.js";
+import { stepsMaxOf } from "./queue-config.js";
+import { spanOf } from "./queue-keys.js";
+import { forEach } from "./read-journal.js";
 import { isReachable, notifyJob } from "./waits.js";
 
 const mailboxBytesMax = 16 * 1_048_576;
@@ -22,7 +27,7 @@ export async function postMessage(
   message: { readonly id: string | undefined; readonly json: string },
 ): Promise<boolean> {
   const { store, draft } = change;
-  const totalsKey = `${store.keys.steps(id)}posted`;
+  const totalsKey = totalsKeyOf(change, id);
   const idKey = message.id === undefined ? undefined : `${store.keys.steps(id)}post/${message.id}`;
   const [job, totals = { count: 0, bytes: 0 }, isDuplicate] = await Promise.all([
     change.load(id),
@@ -32,16 +37,31 @@ export async function postMessage(
   if (!isReachable(job) || isDuplicate) return false;
   await refuseOlderWorkers(store, job, "post");
   const [count, bytes] = [totals.count + 1, totals.bytes + Buffer.byteLength(message.json)];
-  if (count > STEPS_MAX || bytes > mailboxBytesMax) {
+  const countMax = stepsMaxOf(change.known.config);
+  if (count > countMax || bytes > mailboxBytesMax) {
     throw new EngineError(
       "INVALID_REQUEST",
       `post: the mailbox of job ${JSON.stringify(id)} is full, with ${totals.count} messages of ${totals.bytes} bytes; ` +
-        `the limit is ${STEPS_MAX} messages of ${mailboxBytesMax} bytes, so continue in a new job`,
+        `the limit is ${countMax} messages (stepsMax) of ${mailboxBytesMax} bytes, so continue in a new job`,
     );
   }
   draft.put(store.keys.message(id, totals.count), finishedStep({ at: store.now() }, message.json));
   draft.put(totalsKey, JSON.stringify({ count, bytes }));
   if (idKey !== undefined) draft.put(idKey, "true");
-  await notifyJob(change, job);
+  await notifyJob(change, job, job.record.hasMail ? undefined : { hasMail: true });
   return true;
+}
+
+/** Counts the messages that an active job has not received, and makes the commit depend on that. */
+export async function countUnread(change: QueueChange, id: string): Promise<number> {
+  const { store } = change;
+  let unread = (await change.value<{ count: number }>(totalsKeyOf(change, id)))?.count ?? 0;
+  await forEach(store, spanOf(store.keys.entry(id, "message/")), (_, { value }) => {
+    if (parse<WaitEntry>(value).message !== undefined) unread -= 1;
+  });
+  return unread;
+}
+
+function totalsKeyOf({ store }: QueueChange, id: string): string {
+  return `${store.keys.steps(id)}posted`;
 }

@@ -11,6 +11,11 @@ export function ignoresJournals(card: Uint8Array): boolean {
   return card.length > 0 && !parse<WorkerCard>(card).readsJournals;
 }
 
+/** Whether the value of a worker's key is that of 0.4.0 or 0.5.0, which cannot run a job with `undo`. */
+export function lacksUndo(card: Uint8Array): boolean {
+  return card.length > 0 && !parse<WorkerCard>(card).undoes;
+}
+
 /** Whether a worker that ignores journals could run the job. */
 export async function hasOlderWorkers(store: QueueReader, { claim }: StoredJob): Promise<boolean> {
   if (claim !== undefined && claim.entry.knows === undefined) return true;

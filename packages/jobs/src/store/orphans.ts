@@ -1,8 +1,13 @@
 import { isEngineError } from "@d-engine/core";
 import { markOrphans, type OpenChild, type Orphans } from "./family.js";
+import type { StoredJob } from "./job-record.js";
 import { parse, textOf } from "./job-record.js";
+import { hasOlderWorkers } from "./older-workers.js";
+import type { QueueChange } from "./queue-change.js";
 import { spanOf } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
+import { isUndoing } from "./undoing.js";
+import { cancelGracefully, isReachable } from "./waits.js";
 
 /** The most children that one transaction cancels. */
 const batchMax = 200;
@@ -57,17 +62,19 @@ function cancelSome(
         change.load(child.id),
         change.value(change.store.keys.cancellation(child.id)),
       ]);
-      // A child that was canceled gracefully gets to undo its work.
-      const isUndoing = Boolean(job && cancellation && !job.claim?.entry.isCanceled);
+      // A child that is cleaning up gets to finish that, and reports its own end.
+      const isEnding =
+        job !== undefined &&
+        (isReachable(job) ? cancellation !== undefined : endsAfterUndoing(job));
       if (!suspends) draft.delete(textOf(key));
-      else if (!child.hasEnded && !isUndoing)
+      else if (!child.hasEnded && !isEnding)
         draft.put(textOf(key), JSON.stringify({ ...child, isSuspended: true }));
-      return { child, change, job, isUndoing };
+      return { child, change, job, isEnding };
     });
-    for (const { child, change, job, isUndoing } of await Promise.all(loads)) {
+    for (const { child, change, job, isEnding } of await Promise.all(loads)) {
       if (!child.hasEnded && job?.record.parent && job.record.finishedAt === undefined) {
-        if (!isUndoing) await change.remove(job, { suspends });
-        else if (job.claim && !suspends)
+        if (!isEnding) await (suspends ? suspend(change, job) : change.cancel(job));
+        else if (job.claim && !suspends && isReachable(job))
           change.markActive({ ...job, claim: job.claim }, { isOrphan: true });
       }
       if (suspends) continue;
@@ -85,4 +92,27 @@ function cancelSome(
     }
     return changes.orphaning;
   }, signal);
+}
+
+function endsAfterUndoing({ record, claim }: StoredJob): boolean {
+  return isUndoing(record) || claim?.entry.afterCancel === "undo";
+}
+
+/** Stops the child of a failed parent. If it has begun, its handler gets to release what it holds. */
+async function suspend(change: QueueChange, job: StoredJob): Promise<void> {
+  const { store } = change;
+  const { id, record, claim } = job;
+  const [journal, [worker]] = await Promise.all([
+    store.read(store.keys.journal(id), { countOnly: true }),
+    claim === undefined ? [] : store.values([store.keys.workers + claim.entry.worker]),
+  ]);
+  const hasSteps = journal.count > 0 && (claim ?? record.startedAt) !== undefined;
+  // A running child may be in its first step, which only its worker knows.
+  const hasBegun = hasSteps || worker !== undefined;
+  if (!hasBegun || !isReachable(job) || (await hasOlderWorkers(store, job)))
+    return await (record.undo ? change.cancel(job) : change.remove(job, { suspends: true }));
+  await cancelGracefully(change, job);
+  const marked = await change.load(id);
+  if (marked?.claim !== undefined && !hasSteps)
+    change.markActive({ ...marked, claim: marked.claim }, { isOrphan: true, hasNoSteps: true });
 }

@@ -2,9 +2,10 @@ import type { JobError } from "../api/job-types.js";
 import { LEAN_CHARS_MAX } from "../core/reserve.js";
 import type { JobRecord, StoredWait } from "./job-record.js";
 import type { EntryWrite } from "./journal-entry.js";
+import { UNDO_ATTEMPTS } from "./undoing.js";
 
 /** A wait that a handler has reached, and that has not ended. */
-export interface OpenWait extends Pick<StoredWait, "name" | "why"> {
+export interface OpenWait extends Pick<StoredWait, "name" | "why" | "isJoined"> {
   readonly kind: "sleep" | "signal" | "message" | "children" | "backoff";
   /** When the handler first reached the wait. */
   readonly since: number | undefined;
@@ -13,9 +14,10 @@ export interface OpenWait extends Pick<StoredWait, "name" | "why"> {
 }
 
 /** Released programs and processes know only some kinds, so the others are stored with a flag. */
-export function storedWait({ kind, name, why }: OpenWait): StoredWait {
+export function storedWait({ kind, name, why, isJoined }: OpenWait): StoredWait {
   if (kind === "message") return { kind: "signal", name, isMessage: true };
-  return kind === "backoff" ? { kind: "sleep", name, why, isBackoff: true } : { kind, name, why };
+  if (kind === "backoff") return { kind: "sleep", name, why, isBackoff: true };
+  return { kind, name, why, isJoined };
 }
 
 /** The end of a run whose handler is abandoned. Without waits, the job is handed back. */
@@ -58,6 +60,8 @@ export type Outcome = { readonly lastSpan?: string } & (
   | { readonly kind: "postponed"; readonly runAt: number; readonly pausesQueue: boolean }
   /** The error of a graceful cancellation has left the handler. */
   | { readonly kind: "canceled" }
+  /** No undo is owed anymore. */
+  | { readonly kind: "undone" }
   | { readonly kind: "parked"; readonly pause: Pause }
 );
 
@@ -65,10 +69,19 @@ export function usesAttempt(outcome: Outcome): boolean {
   return outcome.kind === "completed" || outcome.kind === "failed" || outcome.kind === "crashed";
 }
 
-/** Whether the outcome of an active job's attempt makes the job `failed`. */
-export function isFinalFailure(outcome: Outcome, { attempts, attemptsMax }: JobRecord): boolean {
+/** Whether the outcome is a failure after which the handler, or the current undo, has no attempt left. */
+export function usesLastAttempt(outcome: Outcome, record: JobRecord): boolean {
+  if (outcome.kind !== "failed" && outcome.kind !== "crashed") return false;
   if (outcome.kind === "failed" && outcome.isPermanent) return true;
-  return (outcome.kind === "failed" || outcome.kind === "crashed") && attempts + 1 >= attemptsMax;
+  const { attempts, attemptsMax, undo } = record;
+  if (undo?.state === "running") return (undo.failures ?? 0) + 1 >= UNDO_ATTEMPTS;
+  return attempts + 1 >= attemptsMax;
+}
+
+/** Whether the outcome of an active job's attempt makes the job `failed`. */
+export function isFinalFailure(outcome: Outcome, record: JobRecord): boolean {
+  if (outcome.kind === "undone") return !record.undo!.isCanceled;
+  return record.undo?.state !== "declared" && usesLastAttempt(outcome, record);
 }
 
 /** Returns the outcome without what a full store has no room for. */

@@ -1,8 +1,8 @@
 import { assertNever, invariant } from "@d-engine/core";
-import type { JobError } from "../api/job-types.js";
 import { delayMark } from "../core/delay-mark.js";
 import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
+import { failuresInARow, freshAttempts } from "./attempts.js";
 import { checkRecord } from "./check-record.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
 import { withFailure } from "./failure-log.js";
@@ -21,21 +21,25 @@ import {
   type NextEntry,
   parse,
   parseRecord,
+  recordJson,
   type StoredJob,
   textOf,
   type WaitingEntry,
 } from "./job-record.js";
 import {
-  isFinalFailure,
   leanOutcome,
   type Outcome,
   type Pause,
   storedWait,
   usesAttempt,
+  usesLastAttempt,
 } from "./outcome.js";
 import { parseConfig } from "./queue-config.js";
 import { indexFor } from "./queue-keys.js";
 import { retryDelayMs } from "./retry-delay.js";
+import { causeOfUndoing, FAILED_UNDO_OFFSET, isUndoing, withUndoFailure } from "./undoing.js";
+
+type Failure = Extract<Outcome, { kind: "failed" | "crashed" }>;
 
 /** A job that has finished or was removed unfinished, and whose end concerns other jobs. */
 export interface Departure {
@@ -60,7 +64,7 @@ export class QueueChange {
   forgetsFailures = false;
   readonly departures: Departure[] = [];
   /** The removed children that had not completed. The commit decides whether their journals stay. */
-  readonly removedChildren: Departure[] = [];
+  readonly removedChildren = new Map<string, Departure>();
   /** The new jobs. They get their places in the index when the transaction commits. */
   readonly added = new Map<string, JobRecord>();
   readonly #groups = new Map<string, GroupChange>();
@@ -200,14 +204,7 @@ export class QueueChange {
 
   /** Gives a failed job a new set of attempts. It is ready, unless `fields` delay it. */
   revive(job: StoredJob, fields?: Partial<JobRecord>): void {
-    const fresh = {
-      attempts: 0,
-      crashes: undefined,
-      excused: undefined,
-      startedLast: undefined,
-      finishedAt: undefined,
-      ...fields,
-    };
+    const fresh = { ...freshAttempts(job.record), finishedAt: undefined, ...fields };
     this.reschedule(job, changed(job.record, fresh));
   }
 
@@ -253,38 +250,30 @@ export class QueueChange {
     if (afterCancel === "restart")
       return this.#enqueue(id, this.#unclaim(job, 0), keys.prefix + claim.entry.from);
     const outcome = this.#isLean ? leanOutcome(whole) : whole;
-    const isFinal = isFinalFailure(outcome, job.record);
-    let record = this.#unclaim(job, usesAttempt(outcome) ? 1 : 0);
+    const isCounted = usesAttempt(outcome) && !isUndoing(job.record) && afterCancel !== "undo";
+    let record = this.#unclaim(job, isCounted ? 1 : 0);
     const { lastSpan } = outcome;
     if (lastSpan !== undefined && !this.#isLean)
       record = changed(record, { lastSpan: outcome.kind === "completed" ? undefined : lastSpan });
+    if (afterCancel === "undo") return this.#undo(job, record, true);
     if (isCanceled) return this.#erase(id, record, afterCancel === "suspend");
     switch (outcome.kind) {
       case "canceled":
-        return this.#erase(id, record);
+        return record.undo ? this.#undo(job, record, true) : this.#erase(id, record);
       case "completed": {
         const { result, isDropped: isResultDropped } = outcome;
-        return this.#finish(id, changed(record, { result, isResultDropped }), "completed");
+        const completed = changed(record, { result, isResultDropped, undo: undefined });
+        return this.#finish(id, completed, "completed");
       }
+      case "undone":
+        if (record.undo!.isCanceled) return this.#erase(id, record);
+        return this.#finish(id, changed(record, { undo: { state: "done" } }), "failed");
       case "released":
         if (outcome.permit !== undefined) this.draft.delete(outcome.permit);
         return this.#enqueue(id, record, keys.prefix + claim.entry.from);
-      case "crashed": {
-        const crashes = (record.crashes ?? 0) + 1;
-        const crashed = this.#failed(record, outcome.error, { crashes });
-        if (isFinal) return this.#finish(id, changed(crashed, { failedStep: undefined }), "failed");
-        return this.#enqueue(id, crashed, this.#keyAfterCrash(job));
-      }
-      case "failed": {
-        const failedStep = isFinal ? outcome.step : record.failedStep;
-        const { failedStepSince } = outcome;
-        const failed = this.#failed(record, outcome.error, { failedStep, failedStepSince });
-        if (isFinal) return this.#finish(id, failed, "failed");
-        // Jobs that were claimed together share a token, so their keys set them apart.
-        const delayMs =
-          outcome.delayMs ?? retryDelayMs(record.backoff, record.attempts, claim.entry.from);
-        return this.#delay(id, failed, this.store.now() + Math.ceil(delayMs), { isBackoff: true });
-      }
+      case "crashed":
+      case "failed":
+        return this.#endFailure(job, record, outcome);
       case "postponed":
         return this.#delay(id, record, outcome.runAt);
       case "parked":
@@ -292,6 +281,33 @@ export class QueueChange {
       default:
         assertNever(outcome);
     }
+  }
+
+  /** `record` is the job's record without its claim. */
+  #endFailure(job: ClaimedJob, record: JobRecord, outcome: Failure): void {
+    const { id, claim } = job;
+    const isLast = usesLastAttempt(outcome, job.record);
+    const failed = this.#failed(record, outcome, isLast);
+    if (isLast && failed.undo?.state === "declared") return this.#undo(job, failed, undefined);
+    if (isLast) return this.#finish(id, failed, "failed");
+    if (outcome.kind === "crashed") return this.#enqueue(id, failed, this.#keyAfterCrash(job));
+    // Jobs that were claimed together share a token, so their keys set them apart.
+    const delayMs =
+      outcome.delayMs ?? retryDelayMs(record.backoff, failuresInARow(failed), claim.entry.from);
+    this.#delay(id, failed, this.store.now() + Math.ceil(delayMs), { isBackoff: true });
+  }
+
+  /** Returns an active job to its old place, where a worker takes it to undo its steps. */
+  #undo({ id, claim }: ClaimedJob, record: JobRecord, isCanceled: true | undefined): void {
+    const undoing = changed(record, this.#beginUndoing(record, isCanceled));
+    this.#enqueue(id, undoing, this.store.keys.prefix + claim.entry.from);
+  }
+
+  #beginUndoing({ brood, parent }: JobRecord, isCanceled: true | undefined): Partial<JobRecord> {
+    // The children must not ship while their parent refunds.
+    if (brood !== undefined)
+      markOrphans(this, brood, isCanceled && parent === undefined ? true : { suspendFrom: "" });
+    return { undo: { state: "running", isCanceled } };
   }
 
   /** Returns a dead worker's job to the queue without counting the attempt (rule: crash-suspects). */
@@ -330,9 +346,19 @@ export class QueueChange {
     });
   }
 
-  #failed(record: JobRecord, error: JobError, fields: Partial<JobRecord>): JobRecord {
-    const failed = changed(record, { ...fields, ...withFailure(record, error, this.store.now()) });
-    return this.forgetsFailures ? changed(failed, { earlier: undefined }) : failed;
+  #failed(record: JobRecord, outcome: Failure, isLast: boolean): JobRecord {
+    const crash = outcome.kind === "crashed" && { crashes: (record.crashes ?? 0) + 1 };
+    // The job keeps the error that has ended it.
+    if (isUndoing(record)) {
+      const undo = withUndoFailure(record.undo!, outcome.error, isLast);
+      return changed(record, { ...crash, undo, ...(isLast && { error: causeOfUndoing(record) }) });
+    }
+    return changed(record, {
+      ...(outcome.kind === "failed" ? { failedStepSince: outcome.failedStepSince } : crash),
+      ...(isLast && { failedStep: outcome.kind === "failed" ? outcome.step : undefined }),
+      ...withFailure(record, outcome.error, this.store.now()),
+      ...(this.forgetsFailures && { earlier: undefined }),
+    });
   }
 
   /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
@@ -346,6 +372,18 @@ export class QueueChange {
     this.#jobs?.set(id, { id, record, claim: { entry, token: claim.token } });
     this.draft.put(this.store.keys.active(id), JSON.stringify(entry));
     this.draft.put(this.store.keys.cancel, "");
+  }
+
+  /** Like `remove` for an unfinished job, but one with steps to undo is removed only after that. */
+  async cancel(job: StoredJob): Promise<void> {
+    const { id, record, claim } = job;
+    if (record.undo === undefined || this.added.has(id)) return await this.remove(job);
+    if (isUndoing(record)) await this.extend(job, { undo: { ...record.undo, isCanceled: true } });
+    else if (claim !== undefined) {
+      if (claim.entry.isCanceled) return;
+      this.markActive({ id, record, claim }, { isCanceled: true, afterCancel: "undo" });
+    } else if (record.state === "delayed") this.promote(job, this.#beginUndoing(record, true));
+    else await this.extend(job, this.#beginUndoing(record, true));
   }
 
   /** Removes a job. If a worker runs it, it is only marked, and keeps its slot until its attempt ends. */
@@ -475,7 +513,8 @@ export class QueueChange {
     });
     this.#leaveGroup(id, record);
     if (record.version === EXTENDED) this.#depart(id, changed(record, { state }));
-    this.#index(id, finished, this.store.keys.finished(state), finishedAt);
+    const offset = record.undo?.state === "failed" ? FAILED_UNDO_OFFSET : 0;
+    this.#index(id, finished, this.store.keys.finished(state), offset + finishedAt);
     this.#reserveId(id, record);
   }
 
@@ -491,7 +530,7 @@ export class QueueChange {
     if (isSuspended) this.departures.push({ id, record, isSuspended });
     else if (record.finishedAt === undefined) this.#depart(id, record);
     const mayBeRetained = record.parent !== undefined && record.state !== "completed";
-    if (mayBeRetained && !isSuspended) this.removedChildren.push({ id, record });
+    if (mayBeRetained && !isSuspended) this.removedChildren.set(id, { id, record });
     this.#deleteKeys(id, record, isSuspended || mayBeRetained);
   }
 
@@ -533,7 +572,7 @@ export class QueueChange {
     const placed = changed(record, { key: keys.relative(key) });
     checkRecord(id, placed);
     this.#jobs?.set(id, { id, record: placed, claim });
-    this.draft.put(keys.job(id), JSON.stringify(placed));
+    this.draft.put(keys.job(id), recordJson(placed));
   }
 }
 

@@ -10,6 +10,8 @@ export interface QueueConfig {
   readonly rate: { readonly max: number; readonly perMs: number } | null;
   readonly groupConcurrency: number;
   readonly jobsMax: number;
+  /** Unset until it is configured. Read it with `stepsMaxOf`. */
+  readonly stepsMax?: number | undefined;
   readonly keep: { readonly completed: Required<Retention>; readonly failed: Required<Retention> };
 }
 
@@ -33,6 +35,11 @@ export function parseConfig(stored: Uint8Array | undefined): QueueConfig {
   return stored === undefined ? defaults : parse(stored);
 }
 
+/** Returns the most steps of a job, which is also the most signals or messages that it can be sent. */
+export function stepsMaxOf({ stepsMax = 10_000 }: QueueConfig): number {
+  return stepsMax;
+}
+
 export function changedConfig(config: QueueConfig, change: ConfigChange): QueueConfig {
   const { concurrency = config.concurrency, rate = config.rate, keep } = change;
   return {
@@ -43,6 +50,7 @@ export function changedConfig(config: QueueConfig, change: ConfigChange): QueueC
     rate: rate && { max: rate.max, perMs: rate.perMs },
     groupConcurrency: change.groupConcurrency ?? config.groupConcurrency,
     jobsMax: change.jobsMax ?? config.jobsMax,
+    stepsMax: change.stepsMax ?? config.stepsMax,
     keep: {
       completed: changedRetention(config.keep.completed, keep?.completed),
       failed: changedRetention(config.keep.failed, keep?.failed),

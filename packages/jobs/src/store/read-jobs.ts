@@ -18,6 +18,7 @@ import { outlastOutage } from "./outlast-outage.js";
 import type { QueueKeys, Span } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 import { readIndex, wholeIndex } from "./read-index.js";
+import { isUndoing } from "./undoing.js";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 /** A page ends after this much data. */
@@ -113,7 +114,7 @@ export function infoOf(
   data: unknown,
   active?: ActiveEntry,
 ): JobInfo {
-  const { waits, parent, version, runAt } = record;
+  const { waits, parent, version, runAt, undo } = record;
   const process = active && processOf(active.worker);
   return {
     id,
@@ -121,7 +122,7 @@ export function infoOf(
     data,
     priority: record.priority,
     group: record.group,
-    attempts: record.attempts + (active === undefined ? 0 : 1),
+    attempts: record.attempts + (active === undefined || isUndoing(record) ? 0 : 1),
     attemptsMax: record.attemptsMax,
     addedAt: record.addedAt,
     runAt: version === EXTENDED && runAt === NEVER ? undefined : runAt,
@@ -131,8 +132,12 @@ export function infoOf(
     error: record.error,
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
-    ...(waits && { waitingFor: waits.map(({ why, failedAt, ...wait }) => wait) }),
+    ...(waits && { waitingFor: waits.map(({ why, failedAt, isJoined, ...wait }) => wait) }),
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
+    ...(undo &&
+      undo.state !== "declared" && {
+        undo: { state: undo.state, failures: undo.failures ?? 0, error: undo.error },
+      }),
   };
 }
 

@@ -1,19 +1,21 @@
 import type { EngineClient } from "@d-engine/client";
 import type { QueueStatus } from "../api/inspection-types.js";
 import type { JobCounts } from "../api/job-types.js";
-import { numberAt } from "../core/sortable.js";
+import { numberAt, sortable } from "../core/sortable.js";
 import { countBackingOff } from "../inspect/scan/count-backing-off.js";
 import { sourceOf } from "../inspect/source-of.js";
 import { parse, type WaitingEntry } from "./job-record.js";
 import { parseConfig } from "./queue-config.js";
-import { queuesRoot, spanOf } from "./queue-keys.js";
+import { queuesRoot, type Span, spanOf } from "./queue-keys.js";
 import { queueNames } from "./queue-names.js";
 import { QueueStore } from "./queue-store.js";
-import { readIndex } from "./read-index.js";
+import { type IndexPage, readIndex } from "./read-index.js";
 import { countJobs } from "./read-jobs.js";
+import { FAILED_UNDO_OFFSET } from "./undoing.js";
 
 /** A queue, as operators see it. */
-export interface QueueSummary extends Pick<QueueStatus, "backingOff" | "isBackingOffPartial"> {
+export interface QueueSummary
+  extends Pick<QueueStatus, "backingOff" | "isBackingOffPartial" | "failedUndos"> {
   readonly name: string;
   readonly isPaused: boolean;
   readonly counts: JobCounts;
@@ -41,12 +43,12 @@ export async function readQueues(
 }
 
 export async function summarize(store: QueueStore): Promise<QueueSummary> {
-  const [counts, [config], workers, oldestWaitingAt, lastFailedAt] = await Promise.all([
+  const [counts, [config], workers, oldestWaitingAt, failures] = await Promise.all([
     countJobs(store),
     store.values([store.keys.config]),
     store.read({ prefix: store.keys.workers }, { countOnly: true }),
     oldestWaiting(store),
-    lastFailure(store),
+    readFailed(store),
   ]);
   const { isPaused, pausedUntil = 0 } = parseConfig(config);
   return {
@@ -56,15 +58,29 @@ export async function summarize(store: QueueStore): Promise<QueueSummary> {
     ...(await countBackingOff(sourceOf(store), counts.delayed)),
     workers: workers.count,
     oldestWaitingAt,
-    lastFailedAt,
+    ...failures,
   };
 }
 
-async function lastFailure(store: QueueStore): Promise<number | undefined> {
+async function readFailed(
+  store: QueueStore,
+): Promise<Pick<QueueSummary, "lastFailedAt" | "failedUndos">> {
   const prefix = store.keys.finished("failed");
-  const options = { limit: 1, order: "descending" } as const;
-  const [newest] = (await readIndex(store, store.keys, "failed", options)).entries;
-  return newest && numberAt(newest.position, prefix.length);
+  const newest = (span?: Partial<Span>) =>
+    readIndex(store, store.keys, "failed", { limit: 1, order: "descending", ...span });
+  const timeOf = ({ entries: [one] }: IndexPage) => one && numberAt(one.position, prefix.length);
+  const all = await newest();
+  const lastFailedAt = timeOf(all);
+  if (lastFailedAt === undefined || lastFailedAt < FAILED_UNDO_OFFSET) return { lastFailedAt };
+  const boundary = prefix + sortable(FAILED_UNDO_OFFSET);
+  const [owing, others] = await Promise.all([
+    newest({ start: boundary }),
+    newest({ end: boundary }),
+  ]);
+  return {
+    lastFailedAt: Math.max(lastFailedAt - FAILED_UNDO_OFFSET, timeOf(others) ?? 0),
+    failedUndos: owing.count,
+  };
 }
 
 async function oldestWaiting(store: QueueStore): Promise<number | undefined> {

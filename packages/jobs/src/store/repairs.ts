@@ -1,16 +1,18 @@
 import type { Transaction } from "@d-engine/coordination";
 import { isPassing, runningOn } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { JobState, RetryOptions } from "../api/job-types.js";
 import { HISTORY } from "../history/stored-history.js";
 import type { Bulk, Repair } from "./bulk.js";
 import { reviveDeduped } from "./dedupe.js";
+import { changed } from "./job-record.js";
 import { refuseOlderWorkers } from "./older-workers.js";
 import { cancelOrphans } from "./orphans.js";
 import type { QueueChange } from "./queue-change.js";
 import { type ConfigChange, changedConfig, parseConfig, type QueueConfig } from "./queue-config.js";
 import type { QueueStore } from "./queue-store.js";
 import { planRewind } from "./rewind.js";
+import { resumedUndoing } from "./undoing.js";
 
 /** Removing jobs moves others, such as their parents, so `deleteQueue` goes through the states again. */
 const deletePassesMax = 10;
@@ -20,8 +22,10 @@ export const removeJob: Repair = async (change, job) => {
   return true;
 };
 
-export const cancelJob: Repair = (change, job) => {
-  return job.record.finishedAt === undefined && removeJob(change, job);
+export const cancelJob: Repair = async (change, job) => {
+  if (job.record.finishedAt !== undefined) return false;
+  await change.cancel(job);
+  return true;
 };
 
 /** Without `skipsRefused`, it throws if the job can only be retried from a step. */
@@ -30,8 +34,14 @@ export function retryJob(how: {
   skipsRefused?: true;
 }): Repair {
   return async (change, job) => {
-    const { state, dedupe, brood } = job.record;
+    const { state, dedupe, brood, undo } = job.record;
     if (state !== "failed") return false;
+    if (undo?.state === "failed") {
+      if (how.fromStep !== undefined) throw refuseOwing(job.id);
+      // It takes no new data, so it need not wait for other jobs with its `dedupe` key.
+      change.reschedule(job, changed(job.record, resumedUndoing(job.record)));
+      return true;
+    }
     // An older worker would wait for suspended children forever.
     if ((how.fromStep ?? brood) !== undefined) await refuseOlderWorkers(change.store, job, "retry");
     const rewind = await planRewind(change, job, how.fromStep);
@@ -39,11 +49,16 @@ export function retryJob(how: {
       if (how.skipsRefused) return false;
       throw rewind;
     }
-    if (dedupe === undefined) change.revive(job);
-    else if (!(await reviveDeduped(change, job))) return false;
-    rewind();
+    if (dedupe === undefined) change.revive(job, rewind.fields);
+    else if (!(await reviveDeduped(change, job, rewind.fields))) return false;
+    rewind.apply();
     return true;
   };
+}
+
+function refuseOwing(id: string): EngineError {
+  const what = `job ${JSON.stringify(id)} has not finished undoing its steps`;
+  return new EngineError("INVALID_REQUEST", `retry: ${what}; retry it without fromStep first`);
 }
 
 /** Applies `repair` to one job, in `tx` or in a transaction of its own. */
@@ -76,7 +91,8 @@ function unlessLeftToWorkers(error: unknown): void {
 /** Goes backward, so that the jobs behind one in its group, or with its `dedupe` key, do not move up. */
 export async function removeAll(bulk: Bulk, state: JobState): Promise<void> {
   await bulk.each(state, "descending", (change, job) => {
-    return !job.claim?.entry.isCanceled && removeJob(change, job);
+    const { isCanceled, afterCancel } = job.claim?.entry ?? {};
+    return (!isCanceled || afterCancel === "undo") && removeJob(change, job);
   });
   await bulk.cancelOrphans();
 }

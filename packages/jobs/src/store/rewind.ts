@@ -1,12 +1,14 @@
 /* What `retry` does to the journal of a failed job. */
+
 import { EngineError } from "@d-engine/core";
 import type { RetryOptions } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
 import { markOrphans } from "./family.js";
-import type { StoredJob } from "./job-record.js";
+import type { JobRecord, StoredJob } from "./job-record.js";
 import {
   entryJson,
   entryOf,
+  GUARD_KEY,
   isStep,
   type JournalEntry,
   parseEntryKey,
@@ -14,6 +16,7 @@ import {
 } from "./journal-entry.js";
 import type { QueueChange } from "./queue-change.js";
 import { type Children, type LoadedJournal, type LoadedStep, readJournal } from "./read-journal.js";
+import { planForgetOutput } from "./stored-output.js";
 
 /** A call that the handler has made. Those of 0.4.0 have an empty entry. */
 interface PastCall extends ReturnType<typeof parseEntryKey> {
@@ -23,26 +26,37 @@ interface PastCall extends ReturnType<typeof parseEntryKey> {
   readonly children: Children | undefined;
 }
 
+export interface Rewind {
+  /** The changes to the job's record. */
+  readonly fields: Partial<JobRecord>;
+  /** Adds the changes to the journal to the transaction. */
+  apply(): void;
+}
+
 /**
- * Plans the changes to the journal, and returns a function that adds them to the transaction. Returns
- * an error instead if the job must not be retried in this way. The journal of a job that is not
- * active stays the same, so the caller only needs to make the commit depend on the job.
+ * Plans a retry, or returns an error if the job must not be retried in this way. The journal of a job that
+ * is not active stays the same, so the caller only needs to make the commit depend on the job.
  */
 export async function planRewind(
   change: QueueChange,
   job: StoredJob,
   fromStep?: RetryOptions["fromStep"],
-): Promise<(() => void) | EngineError> {
+): Promise<Rewind | EngineError> {
+  const { draft } = change;
   const { keys } = change.store;
   const journal = await readJournal(change.store, job);
   const calls = callsOf(journal);
   const culprit = calls.find(
     (call) => call.name === job.record.failedStep && (hasFailed(call) || hasFailedChild(call)),
   );
-  const undoing = culprit && calls.find((call) => mayUndo(call, culprit));
+  const undone = new Set(calls.filter(({ name }) => journal.undos.get(name)?.done));
+  // Whatever the handler did after an undone step is forgotten with it, and cannot mislead the retry.
+  const redone = withLaterCalls([...undone], calls);
+  const kept = calls.filter((call) => !redone.has(call));
+  const undoing = culprit && kept.find((call) => mayUndo(call, culprit));
   // Only a child that is added again has another state.
   if (job.record.state !== "failed") {
-    const step = undoing ?? calls.find((call) => followsCancellation(call, calls));
+    const step = undoing ?? kept.find((call) => followsCancellation(call, calls));
     if (step !== undefined) return refuseRemoved(job.id, step);
   }
   const names = [fromStep ?? []].flat();
@@ -50,47 +64,75 @@ export async function planRewind(
   const refusal =
     refuseUnknown(job, names, calls) ??
     (undoing && fromStep === undefined ? refuseUndone(job.id, culprit, undoing) : undefined) ??
-    (undoing && typeof fromStep === "string" ? refuseSiblings(job.id, named, calls) : undefined);
+    (undoing && typeof fromStep === "string" ? refuseSiblings(job.id, named, kept) : undefined);
   if (refusal !== undefined) return refusal;
-  const forgotten = withLaterCalls(named, calls);
+  const forgotten = new Set([...withLaterCalls(named, calls), ...redone]);
   // Children that have failed keep their identity, as a failed step keeps its idempotency key.
-  for (const call of named) if (!undoing && hasFailedChild(call)) forgotten.delete(call);
-  return () => {
+  for (const call of named)
+    if (!undoing && hasFailedChild(call) && !redone.has(call)) forgotten.delete(call);
+  const forgetOutput = journal.hasOutput
+    ? await planForgetOutput(
+        change,
+        job.id,
+        Array.from(forgotten, ({ key }) => key),
+      )
+    : undefined;
+  const isFollowed = (call: PastCall) => calls.some((one) => hasEffects(one) && isLater(one, call));
+  const apply = () => {
     for (const call of calls) {
       const isNamed = names.length === 0 ? call === culprit : named.includes(call);
       if (forgotten.has(call)) forget(change, job, call, isNamed);
       // The handler has not acted on a failure that no call has followed.
-      else if (isNamed || (hasFailed(call) && !calls.some((other) => isLater(other, call)))) {
+      else if (isNamed || (hasFailed(call) && !kept.some((other) => isLater(other, call)))) {
         const entry = reopened(call.entry);
         const retried = entry.kind === "children" ? { ...entry, isRetried: true as const } : entry;
-        change.draft.put(keys.entry(job.id, call.key), entryJson(retried));
-      }
+        draft.put(keys.entry(job.id, call.key), entryJson(retried));
+      } else if (call.entry.kind === "children" && call.name === job.record.error?.step)
+        draft.put(keys.entry(job.id, call.key), entryJson({ ...call.entry, isAccepted: true }));
     }
-    if (journal.cancellation !== undefined) change.draft.delete(keys.cancellation(job.id));
-    if (job.record.brood !== undefined) change.draft.delete(keys.orphans + job.record.brood);
+    // A service would answer the old key with its old response, although that effect has been undone.
+    for (const call of forgotten) {
+      if (!isStep(call.entry) || !(call.stored || undone.has(call) || isFollowed(call))) continue;
+      const generation = (call.entry.generation ?? 0) + 1;
+      draft.put(keys.entry(job.id, `step/${call.name}`), JSON.stringify({ generation }));
+    }
+    for (const { name } of undone) {
+      draft.delete(keys.entry(job.id, `undo/${name}`));
+      draft.delete(keys.step(job.id, `undo/${name}`));
+    }
+    forgetOutput?.();
+    const isGuardVoid = fromStep !== undefined || undone.size > 0;
+    if (journal.guard !== undefined && isGuardVoid) draft.delete(keys.entry(job.id, GUARD_KEY));
+    if (journal.cancellation !== undefined) draft.delete(keys.cancellation(job.id));
+    if (job.record.brood !== undefined) draft.delete(keys.orphans + job.record.brood);
   };
+  // A child that was removed by hand still has what it has declared.
+  const owesUndo = [...journal.undos.values()].some(({ done }) => done === undefined);
+  const hasMail = journal.messages.length > 0 || undefined;
+  return { fields: { undo: owesUndo ? { state: "declared" } : undefined, hasMail }, apply };
 }
 
-function callsOf({ entries, steps, children }: LoadedJournal): PastCall[] {
-  return [...new Set([...entries.keys(), ...steps.keys()])].map((key) => {
+function callsOf({ entries, steps, children, undos }: LoadedJournal): PastCall[] {
+  // A step that has crashed may have left nothing but its declaration.
+  const declared = Array.from(undos.keys(), (name) => `step/${name}`);
+  return [...new Set([...entries.keys(), ...steps.keys(), ...declared])].map((key) => {
     const { kind, name } = parseEntryKey(key);
-    const own = kind === "children" ? children.get(name) : undefined;
+    const { after, generation } = (kind === "step" && undos.get(name)) || {};
     return {
       key,
       kind,
       name,
-      entry: entries.get(key) ?? entryOf(key, {}),
+      entry: entries.get(key) ?? entryOf(key, { after, generation }),
       stored: steps.get(key),
-      children: own,
+      children: kind === "children" ? children.get(name) : undefined,
     };
   });
 }
 
 function withLaterCalls(named: readonly PastCall[], calls: readonly PastCall[]): Set<PastCall> {
   const outer = calls.filter(({ entry }) => !entry.within);
-  const firsts = outer.filter((call) =>
-    named.some(({ entry, name }) => (entry.within ?? name) === call.name),
-  );
+  const firstNames = new Set(named.map(({ entry, name }) => entry.within ?? name));
+  const firsts = outer.filter(({ name }) => firstNames.has(name));
   const later = outer.filter((call) => firsts.some((first) => isLater(call, first)));
   const whole = new Set([...named, ...later].map(({ name }) => name));
   const inner = calls.filter(({ entry: { within, order = Number.POSITIVE_INFINITY } }) => {
@@ -207,7 +249,7 @@ function refuseUnknown(
 function forget(change: QueueChange, job: StoredJob, call: PastCall, isNamed: boolean): void {
   const { store, draft } = change;
   const { key, kind, entry, stored } = call;
-  const generation = ((isStep(entry) && entry.generation) || 0) + Number(stored !== undefined);
+  const generation = (isStep(entry) && entry.generation) || 0;
   if (kind === "step" && generation > 0)
     draft.put(store.keys.entry(job.id, key), JSON.stringify({ generation }));
   else draft.delete(store.keys.entry(job.id, key));
@@ -217,7 +259,7 @@ function forget(change: QueueChange, job: StoredJob, call: PastCall, isNamed: bo
   if (call.children === undefined) return;
   draft.clear(store.keys.results(job.id, call.name));
   if (call.children.open.size === 0) return;
-  // The new children need these keys, so the old ones move to a brood without a parent.
+  // The new children need these keys, so the old ones move to a family without a parent.
   const [old, brood] = [store.keys.children(job.record.brood!, call.name), change.order()];
   draft.require({ key: { prefix: old }, count: call.children.open.size });
   draft.clear(old);

@@ -8,9 +8,11 @@
  * A cursor is the attempt's token and the number of the event in that attempt. So a repeated write changes
  * nothing, and a cursor is never reused by another job with the same id.
  */
+
 import { sortable } from "../core/sortable.js";
 import type { QueueReader } from "./draft.js";
 import { parse } from "./job-record.js";
+import type { QueueChange } from "./queue-change.js";
 import { spanOf } from "./queue-keys.js";
 import { forEach } from "./read-journal.js";
 
@@ -67,4 +69,42 @@ export async function readOutputState(store: QueueReader, id: string): Promise<O
     ),
   ]);
   return { bytes: entries[0] ? parse<OutputChunk>(entries[0].value).bytes : 0, sources };
+}
+
+/**
+ * Returns a function that marks the values of forgotten calls as outdated. `keys` are those of their
+ * entries. A step marks its own values when it runs again, but the handler may never get to it.
+ */
+export async function planForgetOutput(
+  { store, draft, known }: QueueChange,
+  id: string,
+  keys: readonly string[],
+): Promise<() => void> {
+  const { bytes, sources } = await readOutputState(store, id);
+  const outdated = keys.flatMap((key) => [key, `after/${key}`]).filter((one) => sources.has(one));
+  if (outdated.length === 0 || bytes > OUTPUT_BYTES_MAX) return () => undefined;
+  const steps = outdated.filter((one) => one.startsWith("step/"));
+  const events = steps.map((one, at): StoredEvent => [RESTART, 0, at, sources.get(one)!.first]);
+  const [from] = outdated
+    .filter((one) => one.startsWith("after/"))
+    .map((one) => sources.get(one)!.first)
+    .sort();
+  if (from !== undefined) events.push([RESTART, 0, -1, from]);
+  // The revision lies between the tokens of the job's last attempt and of its next.
+  const chunk: OutputChunk = {
+    token: known.revision,
+    first: 0,
+    at: store.now(),
+    bytes,
+    steps: steps.map((one) => one.slice("step/".length)),
+    events,
+  };
+  return () => {
+    const cursor = cursorOf(chunk.token, events.length - 1);
+    draft.put(store.keys.output(id) + cursor, JSON.stringify(chunk));
+    for (const name of outdated) draft.delete(store.keys.outputSources(id) + name);
+    for (const [name, { first }] of sources)
+      if (from !== undefined && name.startsWith("after/") && first >= from)
+        draft.delete(store.keys.outputSources(id) + name);
+  };
 }

@@ -1,9 +1,20 @@
 import { EngineError } from "@d-engine/core";
-import { type ClaimedJob, EXTENDED, NEVER, parse, type StoredJob } from "./job-record.js";
-import { finishedStep, STEPS_MAX, type StepEntry, type StoredStep } from "./journal-entry.js";
+import type { JobRecord } from "./job-record.js";
+import {
+  type ClaimedJob,
+  EXTENDED,
+  familyIdOf,
+  NEVER,
+  parse,
+  type StoredJob,
+} from "./job-record.js";
+import { finishedStep, type StepEntry, type StoredStep } from "./journal-entry.js";
 import { refuseOlderWorkers } from "./older-workers.js";
 import type { OpenWait, Pause } from "./outcome.js";
 import type { QueueChange } from "./queue-change.js";
+import { stepsMaxOf } from "./queue-config.js";
+import { readJournal, stepsWithOpenChildren } from "./read-journal.js";
+import { isUndoing } from "./undoing.js";
 
 /**
  * Ends a run that has paused. The job is delayed, unless something has come for it since the run last
@@ -20,9 +31,7 @@ export async function park(change: QueueChange, job: ClaimedJob, pause: Pause): 
     waits.some(({ kind }) => kind === "message") && change.value(keys.message(id, pause.messages)),
     // A cancellation from before the claim was in the journal.
     claim.entry.isCanceling && !pause.knowsCancellation,
-    ...waits
-      .filter(({ kind, until }) => kind === "children" && until === NEVER)
-      .map(({ name }) => haveEnded(change, keys.children(record.brood!, name))),
+    haveEnded(change, record, waits),
   ]);
   const isOver = waits.length === 0 || news.some(Boolean);
   if (isOver) return change.end({ id, claim, record }, { kind: "released" });
@@ -66,30 +75,44 @@ async function storeDeadlines(
   return values.some((value) => value !== undefined && parse<StoredStep>(value).at !== undefined);
 }
 
-async function haveEnded({ store, draft }: QueueChange, prefix: string): Promise<boolean> {
-  const { count } = await store.read({ prefix }, { countOnly: true });
-  if (count > 0) draft.require({ key: { prefix }, count: { greater: 0 } });
-  return count === 0;
+/** Returns whether all children of one of the waits have ended. If not, the commit checks that. */
+async function haveEnded(
+  { store, draft }: QueueChange,
+  record: JobRecord,
+  waits: readonly OpenWait[],
+): Promise<boolean> {
+  const familyId = familyIdOf(record)!;
+  const steps = waits
+    .filter(({ kind, until }) => kind === "children" && until === NEVER)
+    .map(({ name }) => name);
+  const open = await stepsWithOpenChildren(store, familyId, steps);
+  if (open.size < steps.length) return true;
+  for (const step of open)
+    draft.require({ key: { prefix: store.keys.children(familyId, step) }, count: { greater: 0 } });
+  return false;
 }
 
 /** Whether a job's handler may still get what is sent to it. */
 export function isReachable(job: StoredJob | undefined): job is StoredJob {
-  return job !== undefined && job.record.finishedAt === undefined && !job.claim?.entry.isCanceled;
+  if (job === undefined || job.record.finishedAt !== undefined) return false;
+  return !job.claim?.entry.isCanceled && !isUndoing(job.record);
 }
 
-/** Makes a job notice the signal or message that the change stores. */
-export async function notifyJob(change: QueueChange, job: StoredJob): Promise<void> {
+/** Makes a job notice the signal or message that the change stores, and gives its record `fields`. */
+export async function notifyJob(
+  change: QueueChange,
+  job: StoredJob,
+  fields?: Partial<JobRecord>,
+): Promise<void> {
   const { id, record, claim } = job;
   change.mayEvict = true;
-  if (record.version !== EXTENDED) {
-    await change.extend(job);
-    // The worker would otherwise end the attempt with the record that it has claimed.
-    if (claim !== undefined)
-      change.draft.put(change.store.keys.active(id), JSON.stringify(claim.entry));
-  } else if (record.waits?.some(({ kind }) => kind === "signal")) {
-    // The name does not matter, since a deploy may have changed what the handler waits for.
-    change.promote(job);
-  }
+  // The name does not matter, since a deploy may have changed what the handler waits for.
+  if (record.waits?.some(({ kind }) => kind === "signal")) return change.promote(job, fields);
+  if (record.version === EXTENDED && fields === undefined) return;
+  await change.extend(job, fields);
+  // The worker would otherwise end the attempt with the record that it has claimed.
+  if (claim !== undefined)
+    change.draft.put(change.store.keys.active(id), JSON.stringify(claim.entry));
 }
 
 /** Stores a signal for an unfinished job. Returns false if the job can no longer get it. */
@@ -115,24 +138,30 @@ export async function sendSignal(
   return true;
 }
 
-async function checkSignalCount({ store }: QueueChange, id: string): Promise<void> {
+async function checkSignalCount({ store, known }: QueueChange, id: string): Promise<void> {
   const { count } = await store.read(
     { prefix: store.keys.step(id, "signal/") },
     { countOnly: true },
   );
-  if (count < STEPS_MAX) return;
-  const message = `send: job ${JSON.stringify(id)} has ${count} signals, which is the limit; send only those that it waits for`;
+  if (count < stepsMaxOf(known.config)) return;
+  const message = `send: job ${JSON.stringify(id)} has ${count} signals, which is the limit (stepsMax); send only those that it waits for`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 
-/** Asks the handler to undo its work. A job that has done none is removed. */
+/**
+ * Asks the handler to undo its work. A job that has done none is removed. Returns false if the handler has
+ * got a cancellation already: a second one would interrupt the steps with which it answers the first.
+ */
 export async function cancelGracefully(change: QueueChange, job: StoredJob): Promise<boolean> {
   const { store, draft } = change;
   const { id, record, claim } = job;
   if (!isReachable(job)) return false;
   await refuseOlderWorkers(store, job, "cancel");
   const key = store.keys.cancellation(id);
-  if ((await change.value(key)) !== undefined) return true;
+  if ((await change.value(key)) !== undefined) {
+    const { entries } = await readJournal(store, job);
+    return [...entries.values()].every(({ threw }) => threw !== "cancellation");
+  }
   const journal = await store.read(store.keys.journal(id), { countOnly: true });
   if (claim === undefined && (record.startedAt === undefined || journal.count === 0)) {
     await change.remove(job);

@@ -45,6 +45,10 @@ export class Batches<Data> implements Handlers<Data> {
   }
 
   run(attempt: AttemptPort<Data>): Promise<unknown> {
+    if (attempt.terms.undoFailures !== undefined)
+      throw new PermanentFailure(
+        "the job has steps to undo, which workInBatches cannot do; use work",
+      );
     return runHandler(attempt, (whole) => {
       const { step, sleep, sleepUntil, waitFor, receive, child, children, ...job } = whole;
       return new Promise((resolve, reject) => {

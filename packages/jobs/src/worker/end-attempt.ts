@@ -6,15 +6,18 @@ import { PermanentFailure } from "../api/job-errors.js";
 import type { WorkOptions } from "../api/worker-types.js";
 import type { JobChanges } from "../store/job-changes.js";
 import { type ClaimedJob, changed } from "../store/job-record.js";
+import { countUnread } from "../store/mailbox.js";
 import { leanOutcome } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { pauseUntil } from "../store/repairs.js";
+import { causeOfUndoing } from "../store/undoing.js";
 import { park } from "../store/waits.js";
 import { withinHookLimit } from "./hook-limit.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.js";
 import type { RunningJob } from "./running-job.js";
 import type { Write } from "./steps/attempt-port.js";
+import { replayError } from "./steps/stored-error.js";
 
 /** What became of an attempt's outcome. It is `unknown` if a commit got no response. */
 export type Ending = "recorded" | "canceled" | "lost" | "unknown";
@@ -32,6 +35,8 @@ function isLean(detail: Detail): boolean {
 interface Progress {
   isInWrites: boolean;
   hasCommitted: boolean;
+  /** The number of messages with which the job finishes. */
+  unread: number;
 }
 
 /** How a worker takes part in the end of its attempts. */
@@ -39,6 +44,8 @@ export interface EndingHooks<Data> {
   readonly onFailed: WorkOptions<Data>["onFailed"];
   /** Called when a job has failed without the writes of `onFailed`. */
   onDroppedHook(id: string, error: unknown): void;
+  /** Called when a job has finished with messages that it has not received. */
+  onUnread(id: string, count: number): void;
 }
 
 /**
@@ -58,10 +65,12 @@ export async function endAttempt<Data>(
   let failedWrites = 0;
   let dropped: { readonly error: unknown } | undefined;
   while (!lost.aborted) {
-    const progress = { isInWrites: false, hasCommitted: false };
-    const writes = writesOf(running, dropped ? undefined : hooks.onFailed);
+    const progress = { isInWrites: false, hasCommitted: false, unread: 0 };
+    const onFailed = dropped ? undefined : hooks.onFailed;
     try {
-      const ending = await recordWhatFits(store, { running, writes }, progress);
+      const ending = await recordWhatFits(store, { running, onFailed }, progress);
+      if (progress.unread > 0 && ending === "recorded")
+        hooks.onUnread(running.claim.job.id, progress.unread);
       if (dropped && ending === "recorded")
         hooks.onDroppedHook(running.claim.job.id, dropped.error);
       return ending === "lost" && isInDoubt ? "unknown" : ending;
@@ -75,7 +84,7 @@ export async function endAttempt<Data>(
         failedWrites = 0;
         if (kind === "completed" || kind === "parked")
           running.failInstead(progress.isInWrites ? error : refusalOf(error, kind));
-        else if (writes.length > 0) dropped = { error };
+        else if (writesOf(running, onFailed).length > 0) dropped = { error };
         else throw error;
         continue;
       }
@@ -93,12 +102,14 @@ function writesOf<Data>(
 ): readonly Write[] {
   if (running.outcome?.kind === "completed") return running.writes;
   if (!onFailed || !running.isFinalFailure) return [];
-  return [(tx) => onFailed(tx, running.attempt, running.error)];
+  const { record } = running.claim.job;
+  const error = record.undo ? replayError(causeOfUndoing(record)) : running.error;
+  return [(tx) => onFailed(tx, running.attempt, error)];
 }
 
 interface End<Data> {
   readonly running: RunningJob<Data>;
-  readonly writes: readonly Write[];
+  readonly onFailed: WorkOptions<Data>["onFailed"];
 }
 
 async function recordWhatFits<Data>(
@@ -155,7 +166,7 @@ interface Commit {
 }
 
 async function record<Data>(
-  { running, writes }: End<Data>,
+  { running, onFailed }: End<Data>,
   { change, changes, tx, detail }: Commit,
   progress: Progress,
 ): Promise<Ending> {
@@ -165,6 +176,9 @@ async function record<Data>(
   progress.hasCommitted = false;
   const loaded = await change.load(id);
   if (loaded?.claim?.token !== claim.job.claim.token) return "lost";
+  // A cancellation, or a write that was in flight at a timeout, may have changed what the outcome means.
+  claim.job = { ...claim.job, record: loaded.record };
+  const writes = writesOf(running, onFailed);
   if (!loaded.claim.entry.isCanceled && writes.length > 0) {
     progress.isInWrites = true;
     const hook = outcome.kind === "completed" ? "onComplete" : "onFailed";
@@ -186,6 +200,8 @@ async function record<Data>(
   const job = (await change.load(id)) as ClaimedJob | undefined;
   progress.hasCommitted = true;
   if (job?.claim === undefined) return "canceled";
+  const finishes = outcome.kind === "completed" || running.isFinalFailure;
+  progress.unread = finishes && job.record.hasMail ? await countUnread(change, id) : 0;
   if (detail === "writes") change.completeAndRemove(job, outcome);
   else if (outcome.kind === "parked") {
     const { lastSpan } = outcome;

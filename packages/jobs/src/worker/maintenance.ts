@@ -14,13 +14,14 @@ import {
   parse,
 } from "../store/job-record.js";
 import { cancelOrphans } from "../store/orphans.js";
-import { isFinalFailure } from "../store/outcome.js";
+import { isFinalFailure, usesLastAttempt } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueConfig } from "../store/queue-config.js";
 import { twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type IndexEntry, readIndex } from "../store/read-index.js";
 import { removalOf } from "../store/retained-journals.js";
+import { FAILED_UNDO_OFFSET } from "../store/undoing.js";
 import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.js";
 import { Chore } from "./chore.js";
 
@@ -190,11 +191,16 @@ export class Maintenance {
       kind: "crashed",
       error: { name: error.name, message: error.message },
     } as const;
-    const isFinal = !entry.isExcused && isFinalFailure(outcome, job.record);
+    const isFinal = !entry.isExcused && usesLastAttempt(outcome, job.record);
     // A worker of 0.3.0 can get such a job only from a group, and gives up as soon as it reads it.
     const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
     const isReported = !hasNotRun && !entry.isCanceled;
-    const isRecorded = !(isReported && isFinal && this.#setup.hasHook);
+    const isRecorded = !(
+      isReported &&
+      isFinal &&
+      isFinalFailure(outcome, job.record) &&
+      this.#setup.hasHook
+    );
     if (isRecorded) {
       if (entry.isExcused && isReported) change.excuse(job);
       else change.end(job, hasNotRun ? { kind: "released" } : outcome);
@@ -255,7 +261,8 @@ export class Maintenance {
     const prefix = store.keys.finished(state);
     const { count, forMs } = this.#setup.config().keep[state];
     this.#finished = 0;
-    const front = await readIndex(store, store.keys, state, { limit: 1 });
+    const end = prefix + sortable(FAILED_UNDO_OFFSET);
+    const front = await readIndex(store, store.keys, state, { end, limit: 1 });
     if (front.entries[0] === undefined) return;
     const expiryOf = ({ position }: IndexEntry) => numberAt(position, prefix.length) + forMs;
     const expiresAt = expiryOf(front.entries[0]);
@@ -265,7 +272,7 @@ export class Maintenance {
       return this.#requestAt(state, expiresAt + trimEvery.ms, this.#chores.trim);
     }
     const limit = expiresAt > now ? Math.min(this.#batch, front.count - count) : this.#batch;
-    const page = await readIndex(store, store.keys, state, { limit });
+    const page = await readIndex(store, store.keys, state, { end, limit });
     const old = page.entries.filter((one, at) => at < page.count - count || expiryOf(one) <= now);
     const entries = old.map(({ value }) => parse<Entry>(value));
     const part = old.slice(0, countWithin(entries, trimBytesMax));

@@ -20,8 +20,10 @@ import { type Membership, Presence } from "../core/presence.js";
 import { HistoryRecorder, type RunEnd } from "../history/history-recorder.js";
 import { historySourceOf } from "../store/history-source.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
-import { ignoresJournals } from "../store/older-workers.js";
+import { ignoresJournals, lacksUndo } from "../store/older-workers.js";
+import { stepsMaxOf } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { isUndoing } from "../store/undoing.js";
 import { Chore } from "./chore.js";
 import { Claimer } from "./claimer.js";
 import type { Claim } from "./claims.js";
@@ -34,6 +36,7 @@ import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
 import { ReservePolicy } from "./reserve-policy.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
 import type { Notices } from "./steps/attempt-port.js";
+import { JournalCache } from "./steps/journal-cache.js";
 import { SharedWrites } from "./steps/shared-writes.js";
 import { SuspectRamp } from "./suspect-ramp.js";
 import { WorkerReports } from "./worker-reports.js";
@@ -69,8 +72,8 @@ export class QueueWorker<Data> implements Worker {
   readonly #cancellations: Chore;
   readonly #pauses: PauseMonitor;
   readonly #parents: ParentAccess;
-  /** The keys of the queue's workers that ignore journals. */
-  readonly #olderWorkers = new Set<string>();
+  /** The cards of the queue's workers that lack a feature, by their keys. */
+  readonly #olderWorkers = new Map<string, Uint8Array>();
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
   readonly #jobs = new BusyMap<RunningJob<Data>, RunningJob<Data>>();
@@ -171,7 +174,7 @@ export class QueueWorker<Data> implements Worker {
       client: this.#store.client,
       prefix: this.#store.keys.prefix,
       terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
-      card: { slots: handlers.slots, readsJournals: true },
+      card: { slots: handlers.slots, readsJournals: true, undoes: true },
       health: this.#health,
       onJoined: () => this.#catchUp(),
       onDeparture: () => this.#catchUp(),
@@ -197,17 +200,19 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #newHost(): AttemptHost<Data> {
-    const { stepDefaults, checkReplay } = this.#setup.options;
+    const { stepDefaults, checkReplay, errors } = this.#setup.options;
     return {
       store: this.#store,
       sharedWrites: new SharedWrites(this.#store, this.#claimer.support),
       reserve: this.#reserve,
       reports: this.#reports,
-      settings: { stepDefaults, checkReplay },
+      settings: { stepDefaults, checkReplay, errors },
+      journals: new JournalCache(this.#store.clock),
+      stepsMax: () => stepsMaxOf(this.#claimer.config),
       check: this.#setup.check,
       contexts: jobContexts(),
       pauses: this.#pauses,
-      notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false },
+      notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false, lacksUndo: false },
       onEnded: (job) => this.#onEnded(job),
       onStepFailed: (job, failure) => {
         this.#history.ended("step_retried", job.claim.job.id);
@@ -281,11 +286,7 @@ export class QueueWorker<Data> implements Worker {
       else if (key === keys.orphaned) this.#maintenance.onOrphaned();
       else if (key === keys.cancel) this.#cancellations.request();
       else if (key === keys.wake && after === undefined) this.#history.discard();
-      else if (key.startsWith(keys.workers)) {
-        if (after !== undefined && ignoresJournals(after.value)) this.#olderWorkers.add(key);
-        else this.#olderWorkers.delete(key);
-        this.#announce("hasOlderWorkers", this.#olderWorkers.size > 0);
-      }
+      else if (key.startsWith(keys.workers)) this.#onCard(key, after?.value);
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
       // A deleted key is an expired permit, or a worker that has left.
@@ -296,6 +297,13 @@ export class QueueWorker<Data> implements Worker {
     if (wakeRevision === 0) return;
     this.#claimer.wake(wakeRevision);
     this.#intake.request();
+  }
+
+  #onCard(key: string, card: Uint8Array | undefined): void {
+    if (card !== undefined && lacksUndo(card)) this.#olderWorkers.set(key, card);
+    else this.#olderWorkers.delete(key);
+    this.#announce("lacksUndo", this.#olderWorkers.size > 0);
+    this.#announce("hasOlderWorkers", [...this.#olderWorkers.values()].some(ignoresJournals));
   }
 
   #resumeInTime(): void {
@@ -470,6 +478,7 @@ export class QueueWorker<Data> implements Worker {
       ending = await endAttempt(this.#store, job, {
         onFailed: this.#setup.options.onFailed,
         onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
+        onUnread: (id, count) => this.#reports.unreadMessages(id, count),
       });
     } catch (error) {
       this.#presence.abandon(job.claim.membership, "the store refused to end a job");
@@ -488,6 +497,7 @@ export class QueueWorker<Data> implements Worker {
     if (job.claim.isSuspect) this.#suspects.onEnded(job);
     const outcome = job.outcome!;
     if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.unconfirmedMs);
+    else this.#host.journals.forget(job.claim.job.id);
     if (ending === "recorded" && outcome.kind !== "released") {
       const startedAt = Math.max(job.claim.job.claim.entry.startedAt, job.claim.since ?? 0);
       const endedAt = at ?? this.#store.now();
@@ -503,7 +513,7 @@ export class QueueWorker<Data> implements Worker {
     } else if (ending === "recorded" && outcome.kind === "failed") {
       this.#stats.failed += 1;
       void job.inContext(() =>
-        this.#reports.failure(job.error, job.attempt, job.isFinalFailure, outcome.error),
+        this.#reports.failure(job.error, job.attempt, job.usesLastAttempt, outcome.error),
       );
     } else if ((ending === "lost" || ending === "unknown") && outcome.kind !== "released") {
       this.#stats.failed += 1;
@@ -606,6 +616,7 @@ export class QueueWorker<Data> implements Worker {
     }
     this.#maintenance.stop();
     this.#pauses.stop();
+    this.#host.journals.clear();
     this.#suspects.stop();
     this.#resumption?.cancel();
     await Promise.all([this.#history.close(), this.#presence.close()]);
@@ -619,7 +630,7 @@ function runEndOf<Data>(job: RunningJob<Data>): RunEnd {
   const outcome = job.outcome!;
   if (outcome.kind === "completed") return "completed";
   if (outcome.kind === "failed" || outcome.kind === "crashed")
-    return job.isFinalFailure ? "failed" : "retried";
+    return job.usesLastAttempt && !isUndoing(job.claim.job.record) ? "failed" : "retried";
   const waits = outcome.kind === "parked" ? outcome.pause.waits : [];
   if (waits.length === 0 || waits.some(({ kind }) => kind === "backoff")) return "undecided";
   return job.claim.job.record.startedAt === undefined ? "paused" : "pausedAgain";

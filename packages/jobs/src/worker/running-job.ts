@@ -12,6 +12,7 @@ import {
 } from "../api/job-errors.js";
 import type { JobContexts } from "../api/trace-context.js";
 import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
+import { failuresInARow } from "../store/attempts.js";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -21,8 +22,9 @@ import {
   missingPart,
   parse,
 } from "../store/job-record.js";
-import { isFinalFailure, type Outcome, type Pause } from "../store/outcome.js";
+import { isFinalFailure, type Outcome, type Pause, usesLastAttempt } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { isUndoing } from "../store/undoing.js";
 import type { Claim } from "./claims.js";
 import { type Ending, unrecorded } from "./end-attempt.js";
 import type { Handlers } from "./handlers.js";
@@ -44,6 +46,7 @@ import {
 } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import { overError, pausedError } from "./steps/call.js";
+import type { JournalCache } from "./steps/journal-cache.js";
 import type { SharedWrites } from "./steps/shared-writes.js";
 import { IN_SLOT_MS_MAX } from "./steps/wait-calls.js";
 import type { WorkerReports } from "./worker-reports.js";
@@ -53,6 +56,8 @@ export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
   readonly sharedWrites: SharedWrites;
+  readonly journals: JournalCache;
+  stepsMax(): number;
   readonly reserve: ReservePolicy;
   readonly settings: StepSettings;
   readonly check: Check<Data> | undefined;
@@ -138,7 +143,19 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       ? ""
       : `${record.addedAt} ${record.nonce ?? record.dedupe?.order ?? ""}`;
     const isResumed = record.version === EXTENDED && record.startedAt !== undefined;
-    return { backoff, timeoutMs, wokenAt, isRechecked, earlyPause, incarnation, isResumed };
+    const undoFailures = isUndoing(record) ? failuresInARow(record) : undefined;
+    const stepsMax = this.#host.stepsMax();
+    return {
+      backoff,
+      timeoutMs,
+      wokenAt,
+      isRechecked,
+      earlyPause,
+      incarnation,
+      isResumed,
+      stepsMax,
+      undoFailures,
+    };
   }
 
   get notices(): Notices {
@@ -147,6 +164,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   get sharedWrites(): SharedWrites {
     return this.#host.sharedWrites;
+  }
+
+  get journals(): JournalCache {
+    return this.#host.journals;
   }
 
   get reserve(): ReservePolicy {
@@ -161,6 +182,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return this.outcome !== undefined && isFinalFailure(this.outcome, this.claim.job.record);
   }
 
+  get usesLastAttempt(): boolean {
+    return this.outcome !== undefined && usesLastAttempt(this.outcome, this.claim.job.record);
+  }
+
   /** The last report of progress, unless it is stored. */
   get unsavedProgress(): string | undefined {
     return this.#progress?.unsaved;
@@ -171,6 +196,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     const outcome = this.outcome!;
     const { record } = this.claim.job;
     if (this.writes.length > 0 || record.group !== undefined || isLinked(record)) return false;
+    if (record.hasMail || isUndoing(record)) return false;
     if (this.#steps?.knowsRecord === false || this.#progress?.unsaved !== undefined) return false;
     if (outcome.kind === "completed") return (outcome.result?.length ?? 0) <= batchedResultMax;
     if (outcome.kind === "canceled") return false;
@@ -188,8 +214,9 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       }
       this.#startTimer();
       const result = await handlers.run(this);
-      if (this.outcome === undefined)
-        this.#end({ kind: "completed", result: this.#jsonOf(result) });
+      if (this.outcome !== undefined) return;
+      if (isUndoing(this.claim.job.record)) this.#end({ kind: "undone" });
+      else this.#end({ kind: "completed", result: this.#jsonOf(result) });
     } catch (error) {
       this.#fail(error);
     }
@@ -266,7 +293,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   onClaimRead(entry: ActiveEntry | undefined): void {
     const { id, record } = this.claim.job;
-    const mayHaveSteps = this.#steps !== undefined || record.startedAt !== undefined;
+    const mayHaveSteps =
+      this.#steps?.isUsed || (record.startedAt !== undefined && !entry?.hasNoSteps);
     if (entry === undefined) {
       if (this.outcome === undefined) this.stop(() => overError(id));
     } else if (entry.isCanceled || (entry.isOrphan && !mayHaveSteps)) {
@@ -335,7 +363,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   #onStepStarted(step: Activity & { readonly kind: "started" }): void {
-    if (this.#isBackingOff) this.#startTimer();
+    // Each undo gets the whole time, since the job has no other limit that it could plan for.
+    if (this.#isBackingOff || isUndoing(this.claim.job.record)) this.#startTimer();
     const needsSpan = this.span !== undefined && !step.isTraced && isTracing();
     const span = needsSpan
       ? this.inContext(() => startStepSpan(this.queue, this.claim.job.id, step))
@@ -399,12 +428,13 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #failureOf(thrown: unknown): Outcome {
     const { store, reports } = this.#host;
-    if (isCancellation(thrown)) return { kind: "canceled" };
+    const { record } = this.claim.job;
+    if (isCancellation(thrown) && !isUndoing(record)) return { kind: "canceled" };
     if (isRetryLater(thrown)) {
       const runAt = store.now() + Math.ceil(thrown.delayMs);
       return { kind: "postponed", runAt, pausesQueue: thrown.pauseQueue };
     }
-    const { since, ...place } = this.#tracker?.culprit(this.claim.job.record) ?? {};
+    const { since, ...place } = this.#tracker?.culprit(record) ?? {};
     const failure = {
       kind: "failed",
       error: { ...describeError(thrown), ...place },
@@ -412,7 +442,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       step: failedStepOf(thrown),
       failedStepSince: since,
     } as const;
-    if (isFinalFailure(failure, this.claim.job.record)) return failure;
+    if (usesLastAttempt(failure, record)) return failure;
+    if (isUndoing(record)) return { ...failure, delayMs: this.#tracker?.blamed?.delayMs };
     return { ...failure, delayMs: reports.backoffMs(thrown, this.attempt) };
   }
 
@@ -433,5 +464,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
 export function attemptOf<Data>({ id, record }: ClaimedJob, data: Data): JobAttempt<Data> {
   const { group, attempts, attemptsMax } = record;
-  return { id, data, group, attempt: attempts + 1, attemptsMax };
+  // The replay for an undoing must take the path of the attempt that has ended the job.
+  const attempt = Math.min(
+    attemptsMax,
+    isUndoing(record) && !record.undo!.isCanceled ? attempts : attempts + 1,
+  );
+  return { id, data, group, attempt, attemptsMax };
 }

@@ -3,6 +3,7 @@ import type { JobSpan } from "../api/trace-spans.js";
 import type { JobRecord } from "../store/job-record.js";
 import type { RunningSteps } from "../store/journal-entry.js";
 import type { QueueStore } from "../store/queue-store.js";
+import type { Activity } from "./steps/attempt-port.js";
 
 /** A step that ends sooner costs no write. */
 const longMs = 5_000;
@@ -30,7 +31,7 @@ export interface Culprit {
  */
 export class StepTracker {
   /** The handler's own account of its failure. */
-  blamed: { readonly name: string | undefined; readonly attempt?: number | undefined } | undefined;
+  blamed: Extract<Activity, { kind: "blamed" }> | undefined;
   readonly #store: QueueStore;
   readonly #publish: (steps: RunningSteps["steps"]) => void;
   /** Oldest first. */

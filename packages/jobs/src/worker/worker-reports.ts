@@ -6,6 +6,7 @@ import { describeError } from "../api/job-errors.js";
 import type { JobError } from "../api/job-types.js";
 import type { WorkOptions } from "../api/worker-types.js";
 import { failureText, QueueLog } from "../core/queue-log.js";
+import { counted } from "../inspect/reasons.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { StepFailure } from "./steps/attempt-port.js";
 
@@ -79,6 +80,11 @@ export class WorkerReports<Data> {
     this.#warn(`job ${JSON.stringify(id)} has failed without the writes of onFailed`, error, {
       id,
     });
+  }
+
+  unreadMessages(id: string, count: number): void {
+    const what = `job ${JSON.stringify(id)} has finished with ${counted(count, "unread message")}`;
+    this.#warn(what, "inspect the job to get its unreadMessages", { id });
   }
 
   misuse(id: string, message: string): void {

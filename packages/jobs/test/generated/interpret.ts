@@ -1,19 +1,17 @@
 import assert from "node:assert/strict";
 import type { Job } from "../../src/index.js";
-import { parseEntryKey } from "../../src/store/journal-entry.js";
-import type { LoadedJournal } from "../../src/store/read-journal.js";
 import { Evaluation, type JobData, named, type Path, type Surroundings } from "./evaluate.js";
-import type { Story } from "./story.js";
+import type { Delivery, Story } from "./story.js";
 
 interface OpenCall {
   resolve(value: unknown): void;
   reject(error: unknown): void;
-  form?: "one" | "all" | "settled" | undefined;
+  kind: "step" | "sleep" | "signal" | "receive" | "one" | "all" | "settled";
 }
 
 /**
- * Runs a handler once, in memory, on plain promises. The journal gives the order of the outcomes, and
- * says which calls failed or timed out. All values come from the story of what has really happened.
+ * Runs a handler once, in memory, on plain promises. It never reads the journal. The order of the outcomes is
+ * the one in which the real handler has got them, and all values come from the story of what has happened.
  */
 export class Interpreter {
   /** The steps that the handler has called, with the path to each. */
@@ -24,7 +22,6 @@ export class Interpreter {
 
   constructor(
     readonly story: Story,
-    readonly journal: LoadedJournal,
     readonly stories: ReadonlyMap<string, Story>,
   ) {}
 
@@ -35,31 +32,32 @@ export class Interpreter {
       (value) => (end = JSON.stringify(value)),
       (error) => (end = error.name),
     );
-    const outcomes = [...this.journal.entries].filter(
-      ([key, one]) => one.order && !key.endsWith("audit"),
-    );
-    for (const [key, { threw, message }] of outcomes.sort(([, a], [, b]) => a.order! - b.order!)) {
+    const { ending, beforeEffect } = this.story;
+    // A branch that has lost a race may have got further in an earlier run.
+    const late = beforeEffect.filter((one) => !ending.some(({ name }) => name === one.name));
+    for (const got of [...ending, ...late].filter(({ name }) => !name.endsWith("audit"))) {
       await microtasks();
-      const { kind, name } = parseEntryKey(key);
-      const call = this.#open.get(name);
-      assert(call, `the job has an outcome for ${key}, which a straight run has not reached`);
-      this.#open.delete(name);
-      const failure = { failure: "Declined", step: "StepFailedError" }[kind as string];
-      if (threw === "cancellation") call.reject(named("JobCanceledError"));
-      else if (threw) call.reject(named(failure ?? "JobFailedError"));
-      else if (kind === "step") call.resolve(this.story.effects.get(name)?.at(-1)?.value);
-      else if (kind === "children") call.resolve(this.#resultsOf(name, call));
-      else if (kind === "signal") call.resolve(this.#signal(key, name));
-      else call.resolve(message === undefined ? undefined : this.#nextMessage(name));
+      const call = this.#open.get(got.name);
+      if (call === undefined && late.includes(got)) continue;
+      assert(
+        call,
+        `the handler has got an outcome for ${got.name}, which a straight run has not reached`,
+      );
+      this.#open.delete(got.name);
+      if (got.error) call.reject(named(got.error));
+      else call.resolve(this.#valueOf(got, call));
     }
     await microtasks();
     return end;
   }
 
-  #signal(key: string, name: string): string | undefined {
-    const hasCome = this.journal.steps.get(key)?.result !== undefined;
-    assert(hasCome || !this.story.signals.has(name), `${name} has timed out although it was sent`);
-    return hasCome ? `signal ${name}` : undefined;
+  #valueOf({ name, value }: Delivery, call: OpenCall): unknown {
+    if (call.kind === "step") return this.story.effects.get(name)?.at(-1)?.value;
+    if (call.kind === "receive") return value === undefined ? value : this.#nextMessage(name);
+    if (call.kind === "sleep") return undefined;
+    if (call.kind !== "signal") return this.#resultsOf(name, call, value);
+    assert(value || !this.story.signals.has(name), `${name} has timed out although it was sent`);
+    return value && `signal ${name}`;
   }
 
   #nextMessage(name: string): string {
@@ -67,28 +65,28 @@ export class Interpreter {
     return `message ${this.#received++}`;
   }
 
-  #resultsOf(name: string, { form }: OpenCall): unknown {
-    const ended = [...(this.journal.children.get(name)?.ended.values() ?? [])];
-    const results = ended.map(({ error }, at) => {
-      if (error) return { status: "rejected", reason: named("JobFailedError") };
-      const value = this.stories.get(`${this.story.data.name}/${name}/${at}`)!.returned;
-      return form === "settled" ? { status: "fulfilled", value } : value;
+  #resultsOf(name: string, { kind }: OpenCall, got: unknown): unknown {
+    const resultOf = (at: number) =>
+      this.stories.get(`${this.story.data.name}/${name}/${at}`)!.returned;
+    if (kind === "one") return resultOf(0);
+    return (got as PromiseSettledResult<unknown>[]).map((one, at) => {
+      if (kind === "all") return resultOf(at);
+      if (one.status === "fulfilled") return { status: "fulfilled", value: resultOf(at) };
+      return { status: "rejected", reason: named("JobFailedError") };
     });
-    return form === "one" ? results[0] : results;
   }
 
   #job(): Job<JobData> {
-    const open = (name: string, form?: OpenCall["form"]) =>
-      new Promise((resolve, reject) => this.#open.set(name, { resolve, reject, form }));
-    const wait = (name: string) => open(name);
+    const open = (kind: OpenCall["kind"]) => (name: string) =>
+      new Promise((resolve, reject) => this.#open.set(name, { resolve, reject, kind }));
     return {
-      ...{ data: this.story.data, sleep: wait, sleepUntil: wait, waitFor: wait, receive: wait },
+      ...{ data: this.story.data, sleep: open("sleep"), sleepUntil: open("sleep") },
+      ...{ waitFor: open("signal"), receive: open("receive"), child: open("one") },
       step(name: string, work: () => void) {
         work();
-        return open(name);
+        return open("step")(name);
       },
-      child: (name: string) => open(name, "one"),
-      children: (name: string, ...rest: unknown[]) => open(name, rest[2] ? "settled" : "all"),
+      children: (name: string, ...rest: unknown[]) => open(rest[2] ? "settled" : "all")(name),
     } as never;
   }
 

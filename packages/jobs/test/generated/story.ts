@@ -9,6 +9,13 @@ export interface Effect {
   mayBeLost(): boolean;
 }
 
+/** An outcome as the handler has got it. */
+export interface Delivery {
+  name: string;
+  value?: unknown;
+  error?: string;
+}
+
 /** What the world has seen of one job, over all its runs. */
 export class Story {
   readonly effects = new Map<string, Effect[]>();
@@ -20,6 +27,9 @@ export class Story {
   /** Settles when all messages so far are posted, to their number. */
   posted = Promise.resolve(0);
   returned: unknown;
+  /** The outcomes of the last run that has ended, and of the last run before an effect. */
+  ending: Delivery[] = [];
+  beforeEffect: Delivery[] = [];
   /** The values on which an effect has depended. No run may see others. */
   readonly #decisions = new Map<string, string>();
 
@@ -31,6 +41,21 @@ export class Story {
   saw(name: string, json: string): void {
     const before = this.#decisions.get(name) ?? json;
     if (before !== json) this.problems.push(`two paths: ${name} was ${before}, and then ${json}`);
+  }
+
+  /** Checks that a run has got the results on which an earlier effect may have depended, in their order. */
+  commit(got: readonly Delivery[]): void {
+    const names = (all: readonly Delivery[]) =>
+      all.filter(({ error }) => !error).map(({ name }) => name);
+    const [before, now] = [names(this.beforeEffect), names(got)];
+    const [old, common] = [
+      before.filter((one) => now.includes(one)),
+      now.filter((one) => before.includes(one)),
+    ];
+    if (String(old) !== String(common))
+      this.problems.push(`two orders: ${old}, and then ${common}`);
+    const lacking = this.beforeEffect.filter(({ name, error }) => !error && !now.includes(name));
+    this.beforeEffect = [...got, ...lacking];
   }
 
   /** Returns how often the step has run before. */

@@ -5,12 +5,12 @@ import type { SimulatedCluster } from "../../../testing/src/index.js";
 import { type Job, type JobInfo, queue } from "../../src/index.js";
 import { QueueStore } from "../../src/store/queue-store.js";
 import { readHeads } from "../../src/store/read-jobs.js";
-import { readJournal } from "../../src/store/read-journal.js";
+import { gate } from "../engine-bed.js";
 import { forever, numbers, skewedClient } from "../queue-bed.js";
 import { Evaluation, type JobData, named, STEP_TIMEOUT_MS, type Surroundings } from "./evaluate.js";
 import { Interpreter } from "./interpret.js";
 import { drawProgram } from "./program.js";
-import { type Effect, Story } from "./story.js";
+import { type Delivery, type Effect, Story } from "./story.js";
 
 const faultsMs = 8_000;
 const endsWithinMs = 240_000;
@@ -19,6 +19,8 @@ interface Process {
   isKilled: boolean;
   audits: boolean;
   skewMs: number;
+  /** Ends the process at this very moment. */
+  kill(): void;
 }
 
 /** Runs some generated handlers under kills, deploys, retries, cancellations and skewed clocks. */
@@ -67,15 +69,20 @@ export class Trial {
     const random = this.#random;
     for (;;) {
       const audits = this.#checkReplay || random.chance(0.5);
-      const process: Process = { isKilled: false, audits, skewMs: this.#drawSkew() };
+      const killed = gate();
+      const kill = () => {
+        process.isKilled = true;
+        killed.open();
+      };
+      const process: Process = { isKilled: false, audits, skewMs: this.#drawSkew(), kill };
       const client = skewedClient(this.cluster, process.skewMs);
       const worker = queue<JobData>(client, "q").work((job) => this.#handle(job, process), {
         ...{ concurrency: random.between(1, 4), ttlMs: 2_000, checkReplay: this.#checkReplay },
         onError: () => undefined,
       });
-      await this.cluster.advance(50 + 3_000 * random.next() ** 2);
-      if (this.#isCalm) return;
-      if (random.chance(0.5)) await worker.close({ timeoutMs: 3_500 });
+      await Promise.race([this.cluster.advance(50 + 3_000 * random.next() ** 2), killed.opened]);
+      if (this.#isCalm && !process.isKilled) return;
+      if (!process.isKilled && random.chance(0.5)) await worker.close({ timeoutMs: 3_500 });
       else process.isKilled = true;
       await client.close();
     }
@@ -145,13 +152,24 @@ export class Trial {
     const story = this.#stories.get(job.data.name) ?? new Story(job.id, job.data);
     this.#stories.set(job.data.name, story);
     if (story.id !== job.id) story.problems.push("identity: the child has a second id");
-    const result = await new Evaluation(job, this.#surroundings(job, story, process)).run();
-    if (!job.signal.aborted) story.returned = result;
-    return result;
+    const got: Delivery[] = [];
+    try {
+      const result = await new Evaluation(
+        observed(job, got),
+        this.#surroundings(job, story, process, got),
+      ).run();
+      if (!job.signal.aborted) story.returned = result;
+      return result;
+    } finally {
+      if (!job.signal.aborted) story.ending = got;
+    }
   }
 
-  #surroundings(job: Job<JobData>, story: Story, process: Process): Surroundings {
+  #surroundings(job: Job<JobData>, story: Story, process: Process, got: Delivery[]): Surroundings {
     const { cluster } = this;
+    // The start of a step is where the journal must be complete, and most of all after a failure.
+    const mayKill = () =>
+      !this.#isCalm && this.#random.chance(got.at(-1)?.error ? 0.3 : 0.03) && process.kill();
     const now = () => Math.floor(cluster.clock.wallMs() + process.skewMs);
     const sleep = (ms: number) =>
       cluster.advance(ms).then(() => (process.isKilled ? forever() : undefined));
@@ -162,6 +180,8 @@ export class Trial {
       async effect(name, { ms, failures, hangs }, path, { idempotencyKey: key }) {
         const effect: Effect = { path, key, mayBeLost };
         const before = story.ran(name, effect);
+        story.commit(got);
+        mayKill();
         if (before >= failures) effect.value = `${name}#${before}`;
         await sleep(before < failures && hangs ? 2 * STEP_TIMEOUT_MS : ms);
         if (before < failures) throw named("Declined");
@@ -220,14 +240,37 @@ export class Trial {
     // Other errors leave no outcome, so a straight run would not get them.
     const end = job?.record.result ?? (job?.record.failedStep && job.record.error?.name);
     if (job?.record.finishedAt === undefined || !end) return;
-    const straight = new Interpreter(
-      story,
-      await this.#persist(() => readJournal(store, job)),
-      this.#stories,
-    );
+    const straight = new Interpreter(story, this.#stories);
     assert.equal(end, await straight.run());
     for (const [name, effects] of story.effects)
       for (const { path } of effects)
         assert.deepEqual({ name, path }, { name, path: straight.effects.get(name) });
   }
+}
+
+/** Returns a job that logs the outcomes of its calls. A `then` would change how the job sees them used. */
+function observed(job: Job<JobData>, got: Delivery[]): Job<JobData> {
+  const methods = ["step", "sleep", "sleepUntil", "waitFor", "receive", "child", "children"];
+  const logging = methods.map((method) => [
+    method,
+    (name: string, ...rest: unknown[]) => {
+      const promise = job[method](name, ...rest);
+      const { fulfill, fail } = promise;
+      let isLogged = false;
+      const log = (delivery: Delivery) => {
+        if (!isLogged) got.push(delivery);
+        isLogged = true;
+      };
+      promise.fulfill = (value: unknown) => {
+        log({ name, value });
+        fulfill.call(promise, value);
+      };
+      promise.fail = (error: Error) => {
+        if (!isEngineError(error)) log({ name, error: error.name });
+        fail.call(promise, error);
+      };
+      return promise;
+    },
+  ]);
+  return { data: job.data, ...Object.fromEntries(logging) };
 }

@@ -35,7 +35,8 @@ export interface RunnerCalls {
 /** The calls from a runner to its worker. */
 export interface WorkerCalls {
   steps(attempt: number, method: PlainStepCall, args: unknown[]): Promise<unknown>;
-  save(attempt: number, step: DoneStep, write: number | undefined): Promise<void>;
+  /** Resolves to the job's `attemptsMax`, which the step may have raised. */
+  save(attempt: number, step: DoneStep, write: number | undefined): Promise<number>;
   /** Applies the changes, and then reads. */
   read(tx: number, changes: TxChange[], method: TxRead, args: unknown[]): Promise<unknown>;
   progress(attempt: number, json: string): void;

@@ -172,9 +172,11 @@ export class Runner {
         const { steps } = this.#portOf(attempt);
         return Reflect.apply(steps[method], steps, args);
       },
-      save: (attempt, step, write) => {
+      save: async (attempt, step, write) => {
+        const port = this.#portOf(attempt);
         const call = (tx: Transaction) => this.#write(attempt, write!, tx);
-        return this.#portOf(attempt).steps.save(step, write === undefined ? write : call);
+        await port.steps.save(step, write === undefined ? write : call);
+        return port.attempt.attemptsMax;
       },
       read: (tx, changes, method, args) => {
         const lent = this.#transactions.get(tx);

@@ -70,6 +70,8 @@ export type Activity =
       readonly kind: "blamed";
       readonly name: string | undefined;
       readonly attempt?: number | undefined;
+      /** Replaces the job's backoff. */
+      readonly delayMs?: number | undefined;
     }
   /** The handler is only waiting for a step's next attempt, which does not count toward the job's timeout. */
   | { readonly kind: "backingOff" }
@@ -98,7 +100,9 @@ export interface Emission {
 }
 
 export type StepSettings = {
-  readonly [Name in "stepDefaults" | "checkReplay"]: WorkOptions<never>[Name] | undefined;
+  readonly [Name in "stepDefaults" | "checkReplay" | "errors"]:
+    | WorkOptions<never>[Name]
+    | undefined;
 };
 
 /** The parts of a job's record that its steps depend on. */
@@ -108,6 +112,9 @@ export interface RunTerms
   readonly incarnation: string;
   /** Whether the job has paused, or has failed with steps stored. */
   readonly isResumed: boolean;
+  readonly stepsMax: number;
+  /** Set if the attempt is to undo the job's steps: the number of attempts that have failed in a row. */
+  readonly undoFailures: number | undefined;
 }
 
 /** The facts that may change while a handler runs. */
@@ -118,6 +125,8 @@ export interface Notices {
   readonly isCanceling: boolean;
   /** Whether the queue has a worker that ignores journals. */
   readonly hasOlderWorkers: boolean;
+  /** Whether the queue has a worker that cannot run a job with `undo`. */
+  readonly lacksUndo: boolean;
 }
 
 /** A step that has just returned. */
@@ -127,6 +136,8 @@ export interface DoneStep {
   readonly name: string;
   /** Its `StoredStep`, as JSON. */
   readonly value: string;
+  /** Whether it gives the job its failed attempts back. */
+  readonly isProgress: boolean;
 }
 
 /** The open waits of a run, by name. */
@@ -150,7 +161,7 @@ export interface StepStore {
   load(): Promise<LoadedJournal>;
   /** Stores the result of a step together with the writes. */
   save(step: DoneStep, write: Write | undefined): Promise<void>;
-  /** Stores entries. If they need several transactions, the first entries are stored first. */
+  /** Stores entries, in order. The first `UndoEntry` also marks the job's record. */
   write(entries: readonly EntryWrite[]): Promise<void>;
   /** Stores the timeouts of the signals that have not come, and then reads. */
   check(request: NewsRequest): Promise<News>;

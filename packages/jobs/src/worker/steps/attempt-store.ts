@@ -7,6 +7,7 @@ import { asPermanent } from "../../api/job-errors.js";
 import { isTracing, traceSend } from "../../api/trace-spans.js";
 import { unchanged } from "../../core/exchanges.js";
 import { addChildren, type NewChildren } from "../../store/add-children.js";
+import { afterProgress, failuresInARow } from "../../store/attempts.js";
 import { batchesOf } from "../../store/job-adder.js";
 import {
   type ActiveEntry,
@@ -15,6 +16,7 @@ import {
   EXTENDED,
   familyIdOf,
   parse,
+  recordJson,
 } from "../../store/job-record.js";
 import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
 import { hasOlderWorkers } from "../../store/older-workers.js";
@@ -39,6 +41,7 @@ import { ifFull, type ReservePolicy } from "../reserve-policy.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
 import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
 import { overError } from "./call.js";
+import type { JournalCache } from "./journal-cache.js";
 import { readNews } from "./read-news.js";
 import type { SharedWrites } from "./shared-writes.js";
 
@@ -47,6 +50,7 @@ export interface StoringAttempt {
   readonly claim: Claim;
   readonly isOver: boolean;
   readonly sharedWrites: SharedWrites;
+  readonly journals: JournalCache;
   readonly reserve: ReservePolicy;
   readonly output: { flush(): Promise<void> } | undefined;
   inContext<T>(start: () => T): T;
@@ -73,11 +77,14 @@ const leanEntryChars = 3_000;
 export class AttemptStore implements StepStore {
   /** Whether `load` has found that an earlier run has emitted values. */
   hasOutput = false;
+  /** Whether the handler has called a step or a wait. */
+  isUsed = false;
   readonly #store: QueueStore;
   readonly #attempt: StoringAttempt;
-  #addsChildren = false;
+  #changesRecord = false;
   /** Settles with the first write, which makes the job `EXTENDED`. Others would conflict with it. */
   #extending: Promise<unknown> | undefined;
+  #firstChildren: Promise<unknown> | undefined;
 
   constructor(store: QueueStore, attempt: StoringAttempt) {
     this.#store = store;
@@ -86,26 +93,33 @@ export class AttemptStore implements StepStore {
 
   /** Whether no write of this attempt, confirmed or not, has made the record differ from the claim's. */
   get knowsRecord(): boolean {
-    return this.#job.record.version === EXTENDED && !this.#addsChildren;
+    return this.#job.record.version === EXTENDED && !this.#changesRecord;
   }
 
   async load(): Promise<LoadedJournal> {
-    const journal = await this.#persist(() => readJournal(this.#store, this.#job));
+    this.isUsed = true;
+    const { journals, claim } = this.#attempt;
+    const journal = await this.#persist(() =>
+      readJournal(this.#store, this.#job, journals.readerFor(claim)),
+    );
     if (journal.hasOutput) this.hasOutput = true;
     return journal;
   }
 
-  save({ key: path, name, value }: DoneStep, write: Write | undefined): Promise<void> {
+  save({ key: path, name, value, isProgress }: DoneStep, write: Write | undefined): Promise<void> {
     const key = this.#store.keys.step(this.#job.id, path);
     const isLean = write === undefined && value.length <= leanStepChars;
+    const earns = isProgress && failuresInARow(this.#job.record) > 0;
+    this.#changesRecord ||= earns;
     return this.#persist(
       async (progress) => {
         // A stored step never runs again, so its values must be stored first (rule: output-once).
         if (this.#attempt.output !== undefined) await this.#attempt.output.flush();
-        if (write === undefined && (await this.#putAtOnce([[key, value]]))) return;
-        await this.#change(isLean ? "lean" : "large", async (change, _, tx) => {
+        if (write === undefined && !earns && (await this.#putAtOnce([[key, value]]))) return;
+        await this.#change(isLean ? "lean" : "large", async (change, job, tx) => {
           // An earlier try may have committed without a response.
           if ((await change.value(key)) !== undefined) return;
+          if (earns) await change.extend(job, afterProgress(job.record));
           progress.isInWrites = true;
           await withinHookLimit(this.#store, "onComplete", write?.(tx));
           progress.isInWrites = false;
@@ -143,10 +157,25 @@ export class AttemptStore implements StepStore {
   write(entries: readonly EntryWrite[]): Promise<void> {
     const { keys } = this.#store;
     const all = entries.map(([key, value]): KeyWrite => [keys.entry(this.#job.id, key), value]);
+    const undos = keys.entry(this.#job.id, "undo/");
     return this.#inParts(partsOf(all), "the job's journal", async (writes) => {
       if (this.#attempt.output !== undefined) await this.#attempt.output.flush();
+      if (this.#job.record.undo === undefined && writes.some(([key]) => key.startsWith(undos)))
+        return await this.#declareUndo(writes);
       const isLean = writes.every(([, value = ""]) => value.length <= leanEntryChars);
       await this.#set(writes, isLean ? "lean" : "large");
+    });
+  }
+
+  /** A cancellation either sees the marked record, or keeps the step from starting (rule: complete-or-undo). */
+  async #declareUndo(writes: readonly KeyWrite[]): Promise<void> {
+    this.#changesRecord = true;
+    await this.#change("lean", async (change, job) => {
+      if (job.record.undo === undefined) {
+        if (job.claim.entry.isCanceled) throw overError(job.id);
+        await change.extend(job, { undo: { state: "declared" } });
+      }
+      for (const [key, value] of writes) change.draft.set(key, value);
     });
   }
 
@@ -162,7 +191,17 @@ export class AttemptStore implements StepStore {
     return await this.#persist(() => readNews(this.#store, this.#job, request));
   }
 
-  addChildren(children: NewChildren): Promise<number> {
+  async addChildren(children: NewChildren): Promise<number> {
+    if (familyIdOf(this.#job.record) !== undefined) return await this.#addTraced(children);
+    // The first call gives the record its `familyId`, and would conflict with all the others.
+    if (this.#firstChildren !== undefined)
+      return await this.#firstChildren.then(() => this.#addTraced(children));
+    const first = this.#addTraced(children);
+    this.#firstChildren = Promise.allSettled([first]);
+    return await first;
+  }
+
+  #addTraced(children: NewChildren): Promise<number> {
     if (!isTracing() || children.jobs.length === 0) return this.#addChildren(children);
     const jobs = children.jobs.map(({ job }) => job);
     const add = (stamped: readonly PreparedJob[]) =>
@@ -179,7 +218,7 @@ export class AttemptStore implements StepStore {
     const batches = batchesOf(all, ({ job }) => [job]);
     const parts = step.areRetried ? batches.flatMap(partsOf) : batches;
     let left = all.length;
-    this.#addsChildren = true;
+    this.#changesRecord = true;
     await this.#inParts(
       parts,
       `the children of step ${JSON.stringify(step.step)}`,
@@ -277,7 +316,7 @@ export class AttemptStore implements StepStore {
       record.version === EXTENDED ? undefined : changed(record, { version: EXTENDED });
     if (extended !== undefined) {
       conditions.push({ key: keys.job(id), modRevision: { less: claim.token } });
-      steps.push({ kind: "put", key: keys.job(id), value: JSON.stringify(extended) });
+      steps.push({ kind: "put", key: keys.job(id), value: recordJson(extended) });
     } else steps.push({ kind: "range", keys: keys.active(id) });
     const options = { signal: this.#attempt.claim.membership.lease.lost };
     try {
@@ -307,7 +346,7 @@ export class AttemptStore implements StepStore {
       const job = await change.load(id);
       const held = job?.claim?.token === claim.token ? job.claim : undefined;
       this.#attempt.onClaimRead(held?.entry);
-      // A suspended child still stores the step that it has begun.
+      // A job that will be suspended or undone still stores the step that it has begun.
       if (!job || !held || (held.entry.isCanceled && !held.entry.afterCancel)) throw overError(id);
       const record = await change.extend(job);
       const result = await work(change, { id, record, claim: held }, tx);

@@ -1,3 +1,11 @@
+/*
+ * Why this exists: a job should give up its slot when its handler waits, and JavaScript does not say when a
+ * function waits. `const late = job.sleep(…)` may be awaited at once, later or never, and the loser of a
+ * `Promise.race` stays pending for good. Released programs rely on the job pausing only for waits that matter.
+ *
+ * So this file guesses, from the way in which a promise is used. A wrong guess may cost a replay or a delay,
+ * but never a lock, a message or an effect. Do not make anything else depend on it.
+ */
 import { isCancellation } from "../../api/job-errors.js";
 
 type Callback = ((value: never) => unknown) | null | undefined;
@@ -7,6 +15,8 @@ interface Subscriber {
   readonly onRejected: Callback;
   /** The promise that `then` has returned to the program. */
   readonly derived: Awaited<unknown> | undefined;
+  /** Whether `Promise.all` or one of its kind has subscribed. */
+  readonly isCombinator: boolean;
 }
 
 /** The callbacks that a race has given to all its promises, once one of those has settled. */
@@ -68,6 +78,21 @@ export class Awaited<Value> extends Promise<Value> {
     return this.#subscribers.every((one) => isSpent(one) || one.derived?.hasLost);
   }
 
+  /** Whether each of the promises is only in a `Promise.all` or `allSettled`, which needs the others too. */
+  static areJoined(promises: readonly Awaited<unknown>[]): boolean {
+    if (promises.some((one) => one.#awaits > 0 || one.#subscribers.length === 0)) return false;
+    const subscribers = promises.flatMap((one) => one.#subscribers);
+    const count = (side: "onFulfilled" | "onRejected") =>
+      new Set(subscribers.map((one) => one[side])).size;
+    // One `all` shares its callback for errors, and `allSettled` shares none.
+    const isOneGroup = count("onRejected") === 1 || count("onRejected") === subscribers.length;
+    return (
+      subscribers.every((one) => one.isCombinator) &&
+      count("onFulfilled") === subscribers.length &&
+      isOneGroup
+    );
+  }
+
   // biome-ignore lint/suspicious/noThenProperty: it is a promise
   override then<A = Value, B = never>(
     onFulfilled?: ((value: Value) => A | PromiseLike<A>) | null,
@@ -76,11 +101,13 @@ export class Awaited<Value> extends Promise<Value> {
     const isCombined = isBuiltIn(onFulfilled);
     // The last read of `constructor` was the combinator's, and `super.then` reads it once more.
     const awaits = Math.max(0, this.#awaits - Number(isCombined));
+    const hadAwaits = this.#awaits > 0;
     const next = super.then(onFulfilled, onRejected);
+    const isCombinator = isCombined && hadAwaits;
     this.#awaits = awaits;
     const derived = isCombined ? undefined : new Awaited<A | B>(this.#onAwaited);
     if (derived !== undefined) derived.#follow(next);
-    this.#subscribers.push({ onFulfilled, onRejected, derived });
+    this.#subscribers.push({ onFulfilled, onRejected, derived, isCombinator });
     if (this.#settledBy !== undefined) this.#spend(this.#settledBy);
     return derived ?? next;
   }

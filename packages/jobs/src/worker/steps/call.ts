@@ -1,5 +1,6 @@
 import type { LazySignal, Scope } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
+import type { StepOptions } from "../../api/handler-types.js";
 import { asPermanent } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry, StepEntry } from "../../store/journal-entry.js";
 import { Awaited } from "./awaited.js";
@@ -14,6 +15,7 @@ export class Call<Entry extends JournalEntry = JournalEntry> {
   /** The name that the handler gave, and the same with a number if it has been used before. */
   readonly givenName: string;
   name: string;
+  use = 1;
   readonly promise: Awaited<unknown>;
   /** The key of its entry. Empty until the journal is loaded. */
   key = "";
@@ -38,6 +40,8 @@ export class Call<Entry extends JournalEntry = JournalEntry> {
   round = 0;
   /** The signal of a step's latest attempt. */
   signal: LazySignal | undefined;
+  /** The options of a step, which have not been checked if the step is only replayed. */
+  options: StepOptions<unknown> | undefined;
 
   constructor(kind: CallKind, name: string, entry: Entry, onAwaited: (call: Call) => void) {
     this.kind = kind;

@@ -22,22 +22,13 @@ export function delaysCancellation({ kind, entry, followsFinalFailure }: Call): 
 
 /** Makes the open calls throw. No step is running, so the handler knows all that it has to undo. */
 export async function cancelOpenCalls(run: HandlerRun): Promise<void> {
-  const { port, task, waits } = run;
+  const { port, waits } = run;
   const calls = [...run.open];
-  const traces = calls.map(
-    ({ promise }) => new Promise((resolve) => promise.trace(() => resolve(task.awaitsCaller))),
-  );
-  const areNeeded = await Promise.all(traces);
+  const inBackground = await findInBackground(run);
   for (const { kind, name } of calls)
     if (kind === "children") await port.steps.cancelChildren(name);
   if (run.state !== "running") return;
-  // The error would be an unhandled rejection in a function that the handler has yet to await.
-  const isSpared = (call: Call, at: number) =>
-    !areNeeded[at] &&
-    call.kind !== "step" &&
-    call.kind !== "children" &&
-    call.promise.resumesFunction;
-  const spared = areNeeded.includes(true) ? calls.filter(isSpared) : [];
+  const spared = inBackground.filter(({ kind }) => kind !== "step" && kind !== "children");
   run.journal.hasCanceled = true;
   for (const call of [...run.open]) {
     if (spared.includes(call) || run.busy.has(call) || call.outcome !== undefined) continue;
@@ -45,6 +36,17 @@ export async function cancelOpenCalls(run: HandlerRun): Promise<void> {
     run.gated.delete(call);
     run.record(call, { threw: "cancellation" }, { error: new JobCanceledError(port.attempt.id) });
   }
+}
+
+/** Returns the open calls in functions that the handler has yet to await. An error there would be unhandled. */
+export async function findInBackground({ open, task }: HandlerRun): Promise<Call[]> {
+  const calls = [...open];
+  const traces = calls.map(
+    ({ promise }) => new Promise((resolve) => promise.trace(() => resolve(task.awaitsCaller))),
+  );
+  const areNeeded = await Promise.all(traces);
+  if (!areNeeded.includes(true)) return [];
+  return calls.filter(({ promise }, at) => !areNeeded[at] && promise.resumesFunction);
 }
 
 /** Whether the cancellation has stopped a step after a failure, and the handler has done nothing since. */

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { invariant } from "@d-engine/core";
 import type { ChildJob } from "../../api/handler-types.js";
 import { failedChild } from "../../api/job-errors.js";
@@ -10,6 +9,7 @@ import type { ChildrenEntry } from "../../store/journal-entry.js";
 import { prepareJob, rulesOfQueues } from "../../store/prepare-job.js";
 import type { Children } from "../../store/read-journal.js";
 import { type Call, type Ended, refused, refusing } from "./call.js";
+import { fingerprintOf, hasChanged } from "./child-data.js";
 import type { HandlerRun } from "./handler-run.js";
 import { lastOf, type Moment } from "./open-waits.js";
 import { checkEnclosedWait } from "./wait-calls.js";
@@ -24,30 +24,43 @@ export interface ChildrenArguments {
 
 type ChildrenCall = Call<ChildrenEntry>;
 
-/** A parent checks a full queue again after a quarter of the time that it has waited, within these. */
-const fullQueuePollMs = { min: 250, max: 30_000 };
+/** A parent that cannot add its children tries again after a quarter of the time that it has waited, within these. */
+const pollMs = { min: 250, max: 30_000 };
 
 /** Adds the children that an earlier run has not, and waits for them all. */
 export async function reachChildren(
   run: HandlerRun,
   call: ChildrenCall,
-  given: ChildrenArguments,
+  listed: ChildrenArguments,
 ): Promise<void> {
   const stored = run.journal.loaded.steps.get(call.key);
-  if (stored === undefined && call.entry.order === undefined) refusing(given.check);
-  const digest = digestOf(given);
-  const count = stored?.count ?? given.jobs.length;
-  // The result of a single child is known by its name, like that of a step.
-  const isCompared = given.returns !== "one" || run.port.settings.checkReplay;
+  if (stored === undefined && call.entry.order === undefined) refusing(listed.check);
   const isBound = stored !== undefined || call.entry.order !== undefined;
-  const hasChanged = isCompared && isBound && (call.entry.digest ?? digest) !== digest;
-  if (hasChanged || count !== given.jobs?.length) return run.fail(changedList(call, given, count));
+  const count = stored?.count ?? listed.jobs.length;
+  const isExcused = call.entry.isAccepted || run.undoing !== undefined;
+  // The result of a single child is known by its name, like that of a step.
+  const isCompared = isBound && (listed.returns !== "one" || run.port.settings.checkReplay);
+  const isSame =
+    count === listed.jobs?.length && !(isCompared && hasChanged(listed.jobs, call.entry));
+  if (!isSame && !isExcused) {
+    // `retry` finds the call by this name.
+    run.port.observe({ kind: "blamed", name: call.name });
+    return run.fail(changedList(call, listed, count));
+  }
+  const given = isSame
+    ? listed
+    : { ...listed, jobs: Array.from({ length: count }, (_, at) => listed.jobs[at]!) };
   const outcome = () => outcomeOf(call.name, given, childrenOf(run, call));
   if (call.entry.order !== undefined) return run.replay(call, outcome());
   if (childrenOf(run, call).ended.size < count) checkEnclosedWait(run, call, NEVER);
   const allSettled = given.returns === "settled" || undefined;
   if (!isBound || call.entry.digest === undefined || call.entry.allSettled !== allSettled) {
-    call.update({ digest, allSettled, since: stored?.since ?? call.entry.since });
+    const isNew = !isBound || call.entry.digest === undefined;
+    call.update({
+      ...(isNew && fingerprintOf(given.jobs)),
+      allSettled,
+      since: stored?.since ?? call.entry.since,
+    });
     run.journal.set(call.key, call.entry);
   }
   await retryChildren(run, call, given);
@@ -93,7 +106,10 @@ async function retryChildren(
     indexes.sort((a, b) => a - b),
   );
   await run.admit(call);
-  await run.port.steps.addChildren({ ...children, areRetried: true });
+  while ((await run.port.steps.addChildren({ ...children, areRetried: true })) > 0) {
+    await pollLater(run, call, "its children are still cleaning up after their cancellation");
+    await run.admit(call);
+  }
   call.update({ isRetried: undefined });
   run.journal.set(call.key, call.entry);
   await reload(run, call);
@@ -112,12 +128,16 @@ async function addMissing(
     await run.admit(call);
     const left = await run.port.steps.addChildren(children);
     if (left === 0) return;
-    const { min, max } = fullQueuePollMs;
-    const delayMs = Math.min(max, Math.max(min, Math.ceil((run.now() - call.entry.since!) / 4)));
     const why = `queue ${JSON.stringify(children.queue)} is at its jobsMax, and has no room for ${left} of the children`;
-    await run.hold(call, { kind: "children", until: run.now() + delayMs, why });
+    await pollLater(run, call, why);
     await reload(run, call);
   }
+}
+
+function pollLater(run: HandlerRun, call: ChildrenCall, why: string): Promise<void> {
+  const { min, max } = pollMs;
+  const delayMs = Math.min(max, Math.max(min, Math.ceil((run.now() - call.entry.since!) / 4)));
+  return run.hold(call, { kind: "children", until: run.now() + delayMs, why });
 }
 
 function prepare(
@@ -132,6 +152,8 @@ function prepare(
   const rules = rulesOfQueues.get(Object(given.queue)) ?? { check: undefined, defaults: undefined };
   const now = run.now();
   const jobs = indexes.map((index) => {
+    if (given.jobs[index] === undefined)
+      throw refused(`${what}: jobs[${index}] has yet to run, but the list no longer has it`);
     const { data, delayMs, runAt, priority, group, attempts, backoff, timeoutMs } =
       given.jobs[index]!;
     const options = { delayMs, runAt, priority, group, attempts, backoff, timeoutMs } as JobOptions;
@@ -151,23 +173,13 @@ function titleOf({ name }: Call, { returns }: ChildrenArguments): string {
   return `${returns === "one" ? "child" : "children"} ${JSON.stringify(name)}`;
 }
 
-/** Returns `undefined` for a list that cannot be stored, which `prepare` refuses with the reason. */
-function digestOf({ jobs }: ChildrenArguments): string | undefined {
-  const hash = createHash("sha256");
-  try {
-    for (const { data } of jobs) hash.update(`${JSON.stringify(data)}\n`);
-  } catch {
-    return undefined;
-  }
-  return hash.digest("base64url").slice(0, 22);
-}
-
 function changedList(call: ChildrenCall, given: ChildrenArguments, count: number): Error {
   const how =
     count === given.jobs?.length
       ? "the data differs from that of an earlier run"
       : `there are ${given.jobs?.length} jobs, but ${count} in an earlier run`;
-  const advice = "compute the list in a step, so that it stays the same";
+  const advice =
+    "compute the list in a step, so that it stays the same, or retry the job to keep the children as they are";
   return refused(`${titleOf(call, given)}: ${how}; ${advice}`);
 }
 

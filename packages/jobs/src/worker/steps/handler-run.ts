@@ -1,10 +1,12 @@
 import { dateMsOf, settlesWithin, type Task } from "@d-engine/coordination/internal";
 import { checkStepName } from "../../api/argument-checks.js";
+import type { StepOptions } from "../../api/handler-types.js";
 import { isPermanent, JobCanceledError } from "../../api/job-errors.js";
 import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
 import type { AttemptPort } from "./attempt-port.js";
-import { Call, type Ended, overError, refusing } from "./call.js";
+import { Call, type Ended, overError, refused, refusing } from "./call.js";
 import { delaysCancellation } from "./cancellation.js";
+import { declareInReplay } from "./declare-undo.js";
 import type { Emitter } from "./emitter.js";
 import { Journal } from "./journal.js";
 import { OpenWaits, type Wait } from "./open-waits.js";
@@ -14,6 +16,7 @@ import { ReplayCheck } from "./replay-check.js";
 import { ReplayOrder } from "./replay-order.js";
 import { reviewEnd } from "./review-end.js";
 import { Scheduler } from "./scheduler.js";
+import { Undoing } from "./undoing.js";
 import { type StepAttempt, WorkingSteps } from "./working-steps.js";
 
 /** What a run leaves to the next, if the handler starts again within an attempt. */
@@ -27,6 +30,8 @@ export interface RunMemory {
   readonly check?: ReplayCheck | undefined;
 }
 
+type Conclusion = Ended | RunMemory | undefined;
+
 export interface RunSetup {
   readonly port: AttemptPort;
   readonly task: Task;
@@ -34,6 +39,8 @@ export interface RunSetup {
   /** When the handler was called, and whether that call has yet to return its promise. */
   readonly startedMs: number;
   readonly isStarting: boolean;
+  /** Whether the handler has read `job.attemptsMax`. */
+  readonly knowsLimit: boolean;
   /** Set once the handler has emitted a value. */
   readonly emitter: Emitter | undefined;
   emit(value: unknown, step: StepAttempt): void;
@@ -62,6 +69,8 @@ export class HandlerRun {
   journal!: Journal;
   order!: ReplayOrder;
   waits: OpenWaits | undefined;
+  /** Set with the journal, if the attempt is to undo the job's steps. */
+  undoing: Undoing | undefined;
   state: "running" | "ended" | "abandoned" = "running";
   /** The calls whose outcome the handler has not got, and those of them that are at work. */
   readonly open = new Set<Call>();
@@ -76,6 +85,8 @@ export class HandlerRun {
   lastFailed: Call | undefined;
   /** Like `lastDelivered`, but an offer counts too. */
   lastGiven: Call | undefined;
+  /** The last step with `attempts` whose result the handler has got. */
+  lastWithAttempts: Call | undefined;
   /** Whether the handler has got the failure of children, or of a step with `attempts`. */
   hasFinalFailure = false;
   /** Whether the run has done more than replay since it loaded the journal. */
@@ -92,6 +103,7 @@ export class HandlerRun {
   #reactedMs: number;
   /** Whether the journal lacks any sign that the handler has continued after the last failure. */
   #followsFailure = false;
+  #hasFreshFailure = false;
   #onTaken: (() => void) | undefined;
   #isAdvanceDue = false;
   #onIdle: (() => void) | undefined;
@@ -103,7 +115,8 @@ export class HandlerRun {
     this.task = setup.task;
     this.working = new WorkingSteps(setup.task);
     this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
-    this.check = port.settings.checkReplay ? new ReplayCheck(this.memory.check) : undefined;
+    const isChecked = port.settings.checkReplay && port.terms.undoFailures === undefined;
+    this.check = isChecked ? new ReplayCheck(this.memory.check) : undefined;
     this.pauser = new Pauser(port, this.memory.hasOtherWork === true, () => this.advanceSoon());
     this.#isReacting = setup.isStarting;
     this.#reactedMs = setup.startedMs;
@@ -122,6 +135,17 @@ export class HandlerRun {
     return this.#isReacting;
   }
 
+  /**
+   * Whether a step that is stored now shows that the job has got past its earlier failures. A step in a `catch`
+   * block does not. Neither does one that is named after the attempt, which would earn attempts forever.
+   */
+  get earnsAttempts(): boolean {
+    const { attempt, attemptsMax } = this.port.attempt;
+    // A handler that knows that this attempt is its last may be cleaning up.
+    if (attempt === 1 || (attempt === attemptsMax && this.#setup.knowsLimit)) return false;
+    return !this.#hasFreshFailure && this.journal.unreached.size === 0;
+  }
+
   emit(value: unknown, step: StepAttempt): void {
     this.#setup.emit(value, step);
   }
@@ -131,17 +155,22 @@ export class HandlerRun {
   }
 
   /** Starts a call of the handler. `reach` must end in `replay`, `record`, `settle` or `wait`. */
-  begin(kind: CallKind, name: string, reach: (call: Call) => Promise<void> | void): Promise<never> {
+  begin(
+    kind: CallKind,
+    name: string,
+    reach: (call: Call) => Promise<void> | void,
+    options?: StepOptions<unknown>,
+  ): Promise<never> {
     if (this.#onTaken !== undefined) this.#acceptOffer();
     this.#setup.emitter?.settle();
     const scopes = this.task.enclosures();
     const outer = this.working.current(scopes);
-    const call = new Call(
-      kind,
-      name,
-      this.#newEntry(kind, outer && (outer.call.entry.within ?? outer.call.name)),
-      this.#onAwaited,
-    );
+    if (outer !== undefined && this.undoing !== undefined)
+      return Promise.reject(
+        refused(`${JSON.stringify(outer.call.name)} cannot call steps or waits`),
+      );
+    const call = new Call(kind, name, this.#newEntry(kind, outer?.call), this.#onAwaited);
+    call.options = options;
     call.scopes = scopes;
     call.outer = outer;
     call.round = this.#refusals.round;
@@ -161,7 +190,11 @@ export class HandlerRun {
       this.advanceSoon();
     } else {
       this.pauser.onContinued();
-      if ((this.state === "ended" || call.isEnclosed) && this.#refusals.count(call))
+      const isRefused =
+        this.state === "ended" ||
+        call.isEnclosed ||
+        (this.undoing?.refusesSteps && kind === "step");
+      if (isRefused && this.#refusals.count(call))
         call.promise.fail(overError(this.port.attempt.id));
     }
     return call.promise as Promise<unknown> as Promise<never>;
@@ -170,6 +203,7 @@ export class HandlerRun {
   /** Resolves when a call may have effects. Returns `undefined` if it may at once. */
   admit(call: Call): Promise<void> | undefined {
     const mustWait = this.#scheduler.mustGate(call);
+    if (!mustWait && this.journal.loaded.guard !== undefined) this.journal.setGuard(undefined);
     if (mustWait || this.#followsFailure || !this.journal.isSaved || isLateConcurrent(call))
       return this.#admitLater(call, mustWait);
     this.port.throwIfAborted();
@@ -257,7 +291,9 @@ export class HandlerRun {
     if (call.entry.threw === "failure") {
       this.lastFailed = call;
       this.hasFinalFailure ||= isFinalFailure(call);
-    }
+      this.#hasFreshFailure ||= call.isFresh;
+    } else if (call.kind === "step" && call.entry.threw === undefined && this.#hasAttempts(call))
+      this.lastWithAttempts = call;
     this.#isReacting = true;
     this.#reactedMs = this.port.clock.nowMs();
     this.#resolve(call, call.outcome!);
@@ -299,22 +335,19 @@ export class HandlerRun {
   end(outcome: Ended): void {
     if (this.#onTaken !== undefined) this.#acceptOffer();
     if (this.state !== "running") return this.pauser.onContinued();
-    this.leave("ended");
     const isPrompt = this.#isReacting;
-    this.#conclude(() => reviewEnd(this, outcome, isPrompt));
+    const why = "error" in outcome ? outcome : { value: "the handler returns before it" };
+    this.conclude("ended", () => this.undoing?.undoAll(why) ?? reviewEnd(this, outcome, isPrompt));
   }
 
   /** Fails the attempt in a way that the handler cannot catch. */
   fail(error: unknown): void {
-    if (this.state !== "running") return;
-    this.leave("abandoned");
-    this.#conclude(() => ({ error }));
+    this.conclude("abandoned", () => this.undoing?.undoAll({ error }) ?? { error });
   }
 
   /** Abandons the run and calls the handler again. */
   restart(more?: Pick<RunMemory, "hasOtherWork">): void {
-    this.leave("abandoned");
-    this.#conclude(() => ({ ...this.memory, ...more, check: this.check }));
+    this.conclude("abandoned", () => ({ ...this.memory, ...more, check: this.check }));
   }
 
   leave(state: "ended" | "abandoned"): void {
@@ -330,10 +363,15 @@ export class HandlerRun {
     for (const call of this.open) if (!this.busy.has(call)) this.#unwind(call);
   }
 
-  #newEntry(kind: CallKind, within: string | undefined): JournalEntry {
+  #hasAttempts({ options }: Call): boolean {
+    return Boolean(options?.attempts ?? this.port.settings.stepDefaults?.attempts);
+  }
+
+  #newEntry(kind: CallKind, outer: Call | undefined): JournalEntry {
+    const within = outer && (outer.entry.within ?? outer.name);
     const isConcurrent = (this.open.size > 0 && !within) || undefined;
     const entry = { kind, after: this.order?.last ?? 0, since: this.now(), isConcurrent };
-    if (within) return { ...entry, lagMs: 0, within };
+    if (within) return { ...entry, lagMs: 0, within, parent: outer!.name };
     if (this.#isReacting) return entry;
     const nowMs = this.port.clock.nowMs();
     const besideMs = isConcurrent ? Math.min(concurrentLagMsMax, nowMs - this.#setup.startedMs) : 0;
@@ -347,9 +385,11 @@ export class HandlerRun {
       await this.#load();
       refusing(() => checkStepName(call.kind, call.name));
       this.port.throwIfAborted();
-      this.journal.attach(call);
+      this.journal.attach(call, this.open);
       if (call.isKnown) this.order.onMade(call);
-      if (call.entry.threw !== "cancellation") await reach(call);
+      if (call.options?.undo && !this.undoing) declareInReplay(this, call);
+      if (this.undoing?.onCall(call) === false) this.#rest(call);
+      else if (call.entry.threw !== "cancellation") await reach(call);
       else this.replay(call, { error: new JobCanceledError(this.port.attempt.id) });
       if (this.state === "running") return;
       this.#rest(call);
@@ -369,8 +409,9 @@ export class HandlerRun {
     this.#loadedAt = this.now();
     this.#loading = steps.load().then((loaded) => {
       const isStrict = this.check !== undefined;
-      this.journal = new Journal(loaded, steps);
+      this.journal = new Journal(loaded, steps, terms.stepsMax);
       this.order = new ReplayOrder(loaded.entries, { isStrict, timeoutMs: terms.timeoutMs });
+      if (terms.undoFailures !== undefined) this.undoing = new Undoing(this);
       this.#onNotice();
     });
     return this.#loading;
@@ -381,6 +422,7 @@ export class HandlerRun {
       this.#rest(call);
       if (this.state !== "running") this.#unwind(call);
       await new Promise<void>((resolve) => this.gated.set(call, resolve));
+      this.journal.setGuard(undefined);
     }
     this.#storeConcurrentCalls(call);
     // After a crash in this call, the failure must not look like one that the handler has let through.
@@ -473,9 +515,14 @@ export class HandlerRun {
     }
   };
 
-  /** Waits for the running steps and the journal. `decide` returns the outcome, or asks for a restart. */
-  #conclude(decide: () => Ended | RunMemory): void {
-    const conclusion = async (): Promise<Ended | RunMemory> => {
+  /**
+   * Stops giving outcomes to the handler, and waits for the running steps and the journal. `decide` returns the
+   * attempt's outcome, the memory for a restart, or nothing if it has handed the job back.
+   */
+  conclude(state: "ended" | "abandoned", decide: () => Promise<Conclusion> | Conclusion): void {
+    if (this.state !== "running") return;
+    this.leave(state);
+    const conclusion = async (): Promise<Conclusion> => {
       const { port } = this;
       if (this.busy.size > 0) {
         const idle = new Promise<void>((resolve) => {
@@ -484,15 +531,17 @@ export class HandlerRun {
         await settlesWithin(port.clock, idle, runningStepsMsMax);
       }
       if (this.journal === undefined) await this.#load();
-      const next = decide();
+      const decided = decide();
+      const next = decided instanceof Promise ? await decided : decided;
       if (!this.journal.isSaved && !port.signal.aborted) await this.journal.flush();
-      if (!("originals" in next)) return next;
+      if (next === undefined || !("originals" in next)) return next;
       await port.resetData();
       port.throwIfAborted();
       return next;
     };
     conclusion().then(
-      (next) => ("originals" in next ? this.#setup.restart(next) : this.#setup.finish(next)),
+      (next) =>
+        next && ("originals" in next ? this.#setup.restart(next) : this.#setup.finish(next)),
       (error: unknown) => this.#setup.finish({ error }),
     );
   }

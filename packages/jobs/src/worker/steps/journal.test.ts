@@ -10,7 +10,7 @@ function slowJournal() {
     new Promise<void>((resolve, reject) => {
       writes.push({ keys: entries.map(([key]) => key), resolve, reject });
     });
-  const journal = new Journal({ steps: new Map(), entries: new Map() }, { write });
+  const journal = new Journal({ steps: new Map(), entries: new Map() }, { write }, 10);
   const flushed: string[] = [];
   async function store(key: string): Promise<void> {
     journal.set(key, { order: journal.nextOrder() });

@@ -3,14 +3,16 @@ import {
   type EntryWrite,
   entryJson,
   failureKey,
+  GUARD_KEY,
   isStep,
   type JournalEntry,
-  STEPS_MAX,
   type StepEntry,
+  type UndoEntry,
 } from "../../store/journal-entry.js";
 import type { LoadedJournal } from "../../store/read-journal.js";
 import type { StepStore } from "./attempt-port.js";
 import { type Call, refused, type StepCall } from "./call.js";
+import { CallNames } from "./call-names.js";
 
 /** The results and errors of all steps of a job. */
 const bytesMax = 16 * 1_048_576;
@@ -19,7 +21,11 @@ const caughtMax = 5_000;
 /** Up to this many entries are written by the transaction that pauses the job. */
 const entriesWithPauseMax = 16;
 
-/** A job's journal as one run sees it. Entries are written in batches (rule: journal-before-effects). */
+/**
+ * A job's journal as one run sees it. An outcome need not be stored when the handler gets it, only before
+ * it can have an effect: before the next step starts or the job pauses. If the process dies earlier, nothing
+ * outside has depended on it. So entries are written in batches (rule: journal-before-effects).
+ */
 export class Journal {
   readonly loaded: LoadedJournal;
   /** Whether the handler has got the error of a graceful cancellation. */
@@ -27,19 +33,26 @@ export class Journal {
   /** Whether it has outcomes from 0.4.0 that have no order yet. */
   readonly isOrderedByTime: boolean;
   readonly #store: StepStore;
-  /** The names that this run has used, and how often steps with each name have failed. */
-  readonly #names = new Set<string>();
+  /** The keys of the finished steps and children that this run has not reached. */
+  readonly unreached = new Set<string>();
+  readonly #stepsMax: number;
+  readonly #names: CallNames;
+  /** How often steps with each name have failed in this run. */
   readonly #failedUses = new Map<string, number>();
   readonly #counted = new Set<string>();
   /** The keys that have changed since the last write, in the order of their last change. */
   readonly #unsaved = new Set<string>();
+  /** The values of those keys that are not the entries of calls. */
+  readonly #notes = new Map<string, string>();
   #writing: Promise<void> | undefined;
   #lastOrder = 0;
   #bytes = 0;
   #caught = 0;
 
-  constructor(loaded: LoadedJournal, store: StepStore) {
+  constructor(loaded: LoadedJournal, store: StepStore, stepsMax: number) {
     this.loaded = loaded;
+    this.#stepsMax = stepsMax;
+    this.#names = new CallNames(loaded.entries);
     this.#store = store;
     for (const [key, entry] of loaded.entries) {
       const { order = 0, after, threw } = entry;
@@ -49,6 +62,8 @@ export class Journal {
       if (error !== undefined) this.#bytes += JSON.stringify(error).length;
       if (entry.kind === "failure") this.#caught += 1;
       else if (after !== undefined) this.#counted.add(key);
+      const hasEffects = entry.kind === "step" || entry.kind === "children";
+      if (hasEffects && order > 0 && !threw && !entry.within) this.unreached.add(key);
     }
     let isOrderedByTime = false;
     for (const [key, { bytes, since }] of loaded.steps) {
@@ -70,18 +85,17 @@ export class Journal {
   }
 
   /** Gives a call its key, and the entry that an earlier run has stored. */
-  attach(call: Call): void {
+  attach(call: Call, open: ReadonlySet<Call>): void {
+    this.#names.take(call, open);
     const { kind, name } = call;
     const { entries } = this.loaded;
-    if (this.#names.has(name)) {
-      const advice = "give each step its own name, in a loop with the index";
-      throw refused(`the step name ${JSON.stringify(name)} is used twice; ${advice}`);
-    }
     const key = `${kind}/${name}`;
-    if (!this.#counted.has(key) && this.#counted.size >= STEPS_MAX)
-      throw refused(`the job has ${STEPS_MAX} steps, which is the limit; continue in a new job`);
+    if (!this.#counted.has(key) && this.#counted.size >= this.#stepsMax) {
+      const advice = "continue in a new job, or raise stepsMax with configure()";
+      throw refused(`the job has ${this.#stepsMax} steps, which is the limit; ${advice}`);
+    }
     this.#counted.add(key);
-    this.#names.add(name);
+    this.unreached.delete(key);
     const hasFailed = this.#caught > 0 && kind === "step" && entries.has(this.#failureKey(name));
     call.key = hasFailed ? this.#failureKey(name) : key;
     const stored = entries.get(call.key);
@@ -92,11 +106,31 @@ export class Journal {
   }
 
   /** Called when the handler gets a call's outcome. */
-  detach({ key, name, entry }: Call): void {
-    const hasFailed = entry.kind === "failure";
-    if (hasFailed) this.#failedUses.set(name, (this.#failedUses.get(name) ?? 0) + 1);
-    const isReusable = hasFailed || entry.within || entry.order === undefined;
-    if (isReusable && key !== "") this.#names.delete(name);
+  detach(call: Call): void {
+    const { key, name, entry } = call;
+    if (entry.kind === "failure") this.#failedUses.set(name, this.failedUses(name) + 1);
+    if (key !== "") this.#names.release(call);
+  }
+
+  /**
+   * The name of a finished step that this run must reach before it may start a new one. It is set when an
+   * error outside of steps has left the handler. The journal has no trace of such an error, so the next
+   * attempt may get past it, and leave behind the `catch` block that has refunded the order.
+   */
+  get guard(): string | undefined {
+    const { guard } = this.loaded;
+    return guard !== undefined && this.unreached.has(`step/${guard}`) ? guard : undefined;
+  }
+
+  setGuard(step: string | undefined): void {
+    if (step === this.loaded.guard) return;
+    this.loaded.guard = step;
+    this.#note(GUARD_KEY, step);
+  }
+
+  declareUndo(step: string, entry: UndoEntry): void {
+    this.loaded.undos.set(step, entry);
+    this.#note(`undo/${step}`, entry);
   }
 
   nextOrder(): number {
@@ -171,6 +205,7 @@ export class Journal {
   /** Returns the unsaved entries for the pause to write, or `undefined` if they need a `flush`. */
   takeForPause(): EntryWrite[] | undefined {
     if (this.isWriting || this.#unsaved.size > entriesWithPauseMax) return undefined;
+    if (this.#notes.size > 0) return undefined;
     const hasError = [...this.#unsaved].some((key) => this.step(key)?.error);
     return hasError ? undefined : this.#takeUnsaved();
   }
@@ -186,10 +221,17 @@ export class Journal {
     const { entries } = this.loaded;
     const writes = Array.from(this.#unsaved, (key): EntryWrite => {
       const entry = entries.get(key);
-      return [key, entry && entryJson(entry)];
+      return [key, entry ? entryJson(entry) : this.#notes.get(key)];
     });
+    this.#notes.clear();
     this.#unsaved.clear();
     return writes;
+  }
+
+  #note(key: string, value: unknown): void {
+    if (value === undefined) this.#notes.delete(key);
+    else this.#notes.set(key, JSON.stringify(value));
+    this.#unsaved.add(key);
   }
 
   #failureKey(name: string): string {

@@ -2,6 +2,7 @@ import type { Timer } from "@d-engine/core";
 import type { EntryWrite } from "../../store/journal-entry.js";
 import type { LoadedJournal } from "../../store/read-journal.js";
 import type { AttemptPort } from "./attempt-port.js";
+import { Awaited } from "./awaited.js";
 import type { Call } from "./call.js";
 import { describeWait, isBlocking, type Wait } from "./open-waits.js";
 
@@ -12,6 +13,9 @@ import { describeWait, isBlocking, type Wait } from "./open-waits.js";
 const unconfirmedMs = { sequential: 2_000, concurrent: 300_000, rechecked: 30_000 };
 /** The least and the most time that a run waits where an earlier run has paused too early. */
 const restMs = { min: 1_000, max: 86_400_000 };
+
+/** With fewer calls of `child`, a replay for each costs little, and keeps `waitingFor` exact. */
+const joinedMin = 5;
 
 /** Pauses a run whose handler has come to rest, and undoes that if it has not (rule: early-pause). */
 export class Pauser {
@@ -76,9 +80,15 @@ export class Pauser {
         atMs: port.clock.nowMs(),
         unneeded: waits.filter((one) => !isBlocking(one)),
       };
+    // A call that is held back has work left to do, whether or not the handler needs its outcome.
+    const needed = waits.filter(({ call, why }) => why || call.promise.isAwaited);
+    const children = needed.filter(({ kind }) => kind === "children");
+    const isJoined =
+      children.length >= joinedMin && Awaited.areJoined(children.map(({ call }) => call.promise));
     port.park({
-      // A call that is held back has work left to do, whether or not the handler needs its outcome.
-      waits: waits.filter(({ call, why }) => why || call.promise.isAwaited).map(describeWait),
+      waits: needed
+        .map(describeWait)
+        .map((wait) => (isJoined && wait.kind === "children" ? { ...wait, isJoined } : wait)),
       entries,
       messages: journal.messages.length,
       knowsCancellation: journal.cancellation !== undefined,

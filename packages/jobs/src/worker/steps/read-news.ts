@@ -1,10 +1,15 @@
 import { familyIdOf, parse, type StoredJob } from "../../store/job-record.js";
 import type { StoredStep } from "../../store/journal-entry.js";
 import type { QueueStore } from "../../store/queue-store.js";
-import { loadedStep, readChildren, readMessages } from "../../store/read-journal.js";
+import {
+  loadedStep,
+  readChildren,
+  readMessages,
+  stepsWithOpenChildren,
+} from "../../store/read-journal.js";
 import type { News, NewsRequest } from "./attempt-port.js";
 
-/** A handler may have 1,000 waits, and a client limits its calls in flight. */
+/** A handler may have thousands of waits, and a client limits its calls in flight. */
 const readsAtOnce = 50;
 
 /** Reads what has come for the open waits of a running job. */
@@ -27,11 +32,11 @@ export async function readNews(
     const [record] = (await store.read(keyOf(name))).entries;
     return record && loadedStep(record);
   });
-  const children = await readEach(wanted.children, async (step) => {
-    const prefix = keys.children(familyIdOf(job.record)!, step);
-    if ((await store.read({ prefix }, { countOnly: true })).count > 0) return undefined;
-    return (await readChildren(store, job, step)).get(step);
-  });
+  const open = await stepsWithOpenChildren(store, familyIdOf(job.record)!, wanted.children);
+  const children = await readEach(
+    wanted.children.filter((step) => !open.has(step)),
+    async (step) => (await readChildren(store, job, step)).get(step),
+  );
   return { signals, children, messages };
 }
 

@@ -3,12 +3,17 @@ import {
   describeError,
   failedStepOf,
   isCancellation,
+  isRetryLater,
   PermanentFailure,
 } from "../../api/job-errors.js";
-import { failureKey, reopened, STEPS_MAX } from "../../store/journal-entry.js";
+import { failureKey, parseEntryKey, reopened } from "../../store/journal-entry.js";
 import type { Call, Ended } from "./call.js";
+import { refused } from "./call.js";
 import { mayHaveStoppedUndoing } from "./cancellation.js";
 import type { HandlerRun, RunMemory } from "./handler-run.js";
+
+/** An `AggregateError` may hold the error of every step. */
+const causesMax = 20_000;
 
 /**
  * Decides what the end of a handler means: an outcome of the attempt, or a restart. `isPrompt` says that
@@ -16,7 +21,7 @@ import type { HandlerRun, RunMemory } from "./handler-run.js";
  */
 export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): Ended | RunMemory {
   const hasThrown = "error" in outcome;
-  if (hasThrown && causesOf(outcome.error, STEPS_MAX).some(isCancellation))
+  if (hasThrown && causesOf(outcome.error, causesMax).some(isCancellation))
     return { error: endOfCancellation(run, outcome.error) };
   if (hasThrown) warnOfUnguardedRetry(run, failedStepOf(outcome.error));
   // A missing field of a replayed error causes a TypeError.
@@ -26,16 +31,60 @@ export function reviewEnd(run: HandlerRun, outcome: Ended, isPrompt: boolean): E
     (hasThrown && clearEscapedFailures(run, outcome.error, isPrompt));
   const error = hasThrown && !startsAgain ? undefined : run.check?.checkEnd(run.order.missing);
   if (error !== undefined) return { error };
-  if (hasThrown && !startsAgain) blame(run, outcome.error, isPrompt);
-  return startsAgain ? { ...run.memory, check: undefined } : outcome;
+  if (startsAgain) return { ...run.memory, check: undefined };
+  const lostClass = isPrompt ? lostClassError(run) : undefined;
+  if (lostClass !== undefined) return { error: lostClass };
+  if (!hasThrown) warnOfUnreached(run);
+  else if (blame(run, outcome.error, isPrompt) === undefined && !isRetryLater(outcome.error))
+    guardLastStep(run);
+  return outcome;
+}
+
+function warnOfUnreached({ journal, port }: HandlerRun): void {
+  for (const key of journal.unreached) {
+    const { isConcurrent, lagMs } = journal.loaded.entries.get(key)!;
+    // A branch that has lost a race may still be busy with other work.
+    if (isConcurrent && lagMs !== undefined) continue;
+    return port.warn(
+      `it has completed without reaching its finished step ${JSON.stringify(parseEntryKey(key).name)} again; ` +
+        "unless a deploy has removed that step, the handler has taken another path; declare steps that undo work with the option undo",
+    );
+  }
+}
+
+/**
+ * Sets `Journal.guard` to the last finished step with `attempts`. A replay that reaches that step has taken the
+ * same path. Steps without `attempts` are exempt, since released programs notify, rethrow and expect a retry.
+ */
+function guardLastStep({ journal, lastWithAttempts }: HandlerRun): void {
+  if (lastWithAttempts !== undefined && journal.guard === undefined)
+    journal.setGuard(lastWithAttempts.name);
+}
+
+export function guardError(step: string): Error {
+  return refused(
+    `an earlier attempt ran step ${JSON.stringify(step)} and then failed outside of steps, but this attempt takes another path; ` +
+      "that step may have undone work, so retry the job with fromStep, which can be an empty list",
+  );
+}
+
+/** Returns an error if a replay has left its path after testing for a class that only an earlier process knew. */
+export function lostClassError({ lastDelivered: call, order }: HandlerRun): Error | undefined {
+  if (order.missing.size === 0 || call?.entry.kind !== "step" || !call.isMisread) return undefined;
+  const { classes } = call.entry.error as { readonly classes: readonly string[] };
+  return refused(
+    `the handler took another path after step ${JSON.stringify(call.name)}, because this process does not know the class ` +
+      `${classes[0]} of its error; list the class in the option errors of work, and retry the job`,
+  );
 }
 
 /** Names the step whose error the handler has thrown, or has just replaced with its own. */
-function blame(run: HandlerRun, thrown: unknown, isPrompt: boolean): void {
+function blame(run: HandlerRun, thrown: unknown, isPrompt: boolean): string | undefined {
   const replaced = isPrompt && run.lastDelivered === run.lastFailed ? run.lastFailed : undefined;
   const name = failedStepOf(thrown) ?? (escapedIn(run, thrown, isPrompt)[0] ?? replaced)?.name;
   const entry = name === undefined ? undefined : run.journal.step(`step/${name}`);
   run.port.observe({ kind: "blamed", name, attempt: entry?.failures });
+  return name;
 }
 
 /** After the failure of children, `retry` refuses only if a later step has `attempts`. */
@@ -90,7 +139,7 @@ function escapedIn(
 ): Call[] {
   // Several steps may throw the same value. The last of them counts.
   const sources = new Map(failed.map((call) => [errorOf(call), call]));
-  const causes = causesOf(thrown, 2 * STEPS_MAX, (error) => !sources.has(error));
+  const causes = causesOf(thrown, causesMax, (error) => !sources.has(error));
   const escaped = causes.flatMap((error) => sources.get(error) ?? []);
   if (escaped.length > 0 || !isPrompt || !lastFailed || hasFinalFailure) return escaped;
   const quote = `: ${describeError(errorOf(lastFailed)).message}`;
@@ -122,7 +171,7 @@ function clearEscapedFailures(run: HandlerRun, thrown: unknown, isPrompt: boolea
     if (entries.some(([key, { after = 0 }]) => after >= entry.order! && isOtherStep(key))) {
       run.port.warn(
         `step ${JSON.stringify(name)} will run again, although other steps have run since it failed; ` +
-          "to undo work only after its last failure, give it the option attempts",
+          "to undo work only when the job fails, use the option undo",
       );
     }
   }
@@ -148,8 +197,11 @@ function hasOutcome({ journal }: HandlerRun, name: string): boolean {
 function clear(run: HandlerRun, name: string): void {
   const { journal } = run;
   const first = journal.step(failureKey(name, 0));
+  const hasUndo = journal.loaded.undos.size > 0;
+  const cleared =
+    first && hasUndo ? { error: first.error!, count: journal.failedUses(name) } : undefined;
   journal.clearFailures(name, "first");
   // The open entry shows that the handler has dealt with earlier failures, and `retry` can name it.
-  if (first !== undefined && journal.loaded.entries.size > 0 && !hasOutcome(run, name))
-    journal.set(`step/${name}`, { ...reopened(first), clearedOrder: first.order });
+  if (first !== undefined && (journal.loaded.entries.size > 0 || hasUndo) && !hasOutcome(run, name))
+    journal.set(`step/${name}`, { ...reopened(first), clearedOrder: first.order, cleared });
 }

@@ -54,6 +54,7 @@ class Invocation<Data> implements RunSetup {
   readonly startedMs: number;
   readonly #settle: Settle;
   isStarting = true;
+  knowsLimit = false;
   emitter: Emitter | undefined;
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
@@ -76,9 +77,10 @@ class Invocation<Data> implements RunSetup {
 
   start(): void {
     const { port, task } = this;
-    if (port.settings.checkReplay) this.#run = new HandlerRun(this);
+    const { isResumed, undoFailures } = port.terms;
+    if (port.settings.checkReplay || undoFailures !== undefined) this.#run = new HandlerRun(this);
     // A pool whose permits have stayed with abandoned handlers would stop the queue without a trace.
-    if (port.terms.isResumed)
+    if (isResumed)
       this.#silence = port.clock.setTimer(silentMsMax, () => port.warn(silenceWarning));
     const work = (this.#handler as (job: Job<Data>) => unknown).bind(undefined, jobOf(this));
     port
@@ -114,7 +116,12 @@ class Invocation<Data> implements RunSetup {
     this.#silence?.cancel();
     this.#run ??= new HandlerRun(this);
     const run = this.#run;
-    return run.begin(kind, name, (call) => reach(run, call as Call<Entry>, given));
+    return run.begin(
+      kind,
+      name,
+      (call) => reach(run, call as Call<Entry>, given),
+      kind === "step" ? (given as StepArguments).options : undefined,
+    );
   }
 
   emit(value: unknown, step?: StepAttempt): void {
@@ -218,6 +225,14 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
     },
   };
   Object.defineProperty(job, portOf, { value: port });
+  // Only a job that has failed before can earn attempts back.
+  if (attempt > 1) {
+    const get = () => {
+      run.knowsLimit = true;
+      return port.attempt.attemptsMax;
+    };
+    Object.defineProperty(job, "attemptsMax", { get, enumerable: true, configurable: true });
+  }
   Object.defineProperty(job, "idempotencyKey", lazyKey);
   return Object.defineProperty(job, "signal", lazySignal) as Job<Data>;
 }

@@ -1,3 +1,4 @@
+import { isNativeError } from "node:util/types";
 import type { Transaction } from "@d-engine/coordination";
 import { checkStep } from "../../api/argument-checks.js";
 import type { StepOptions } from "../../api/handler-types.js";
@@ -6,9 +7,10 @@ import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-en
 import { retryDelayMs } from "../../store/retry-delay.js";
 import { resultJson } from "../result-json.js";
 import { type Ended, refused, refusing, type StepCall } from "./call.js";
+import { declareUndo } from "./declare-undo.js";
 import type { HandlerRun } from "./handler-run.js";
 import { inSequence, type Performed, perform, type StepArguments } from "./perform-step.js";
-import { replayError, replayWatchedError, storeError } from "./stored-error.js";
+import { replayCause, replayError, replayWatchedError, storeError } from "./stored-error.js";
 import { IN_SLOT_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
 
 /** Replays the outcome of a step, or runs the step until it has one. */
@@ -20,7 +22,7 @@ export function reachStep(
   const { key, entry } = call;
   const stored = run.journal.loaded.steps.get(key);
   if (entry.kind === "failure") return replayFailure(run, call, step);
-  if (entry.threw !== undefined) return run.replay(call, finalFailure(call));
+  if (entry.threw !== undefined) return run.replay(call, finalFailure(run, call));
   if (entry.order !== undefined) return run.replay(call, { value: stored!.result });
   if (stored === undefined) {
     refusing(() => checkStep({ work: step.work, options: step.options }));
@@ -36,7 +38,7 @@ export function reachStep(
 async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments): Promise<void> {
   const attempts = step.options?.attempts ?? run.port.settings.stepDefaults?.attempts ?? undefined;
   if (attempts !== undefined && run.port.notices.hasOlderWorkers)
-    await outlastOlderWorkers(run, call);
+    await outlastOlderWorkers(run, call, "hasOlderWorkers");
   if (attempts !== undefined && run.journal.loaded.children.size > 0)
     call.update({ mayUndo: true });
   for (let pausesQueue = false; ; ) {
@@ -47,6 +49,7 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
     }
     const admission = run.admit(call);
     if (admission !== undefined) await admission;
+    if (step.options?.undo) await declareUndo(run, call);
     let hasReturned = false;
     try {
       const returned = await perform(run, call, step);
@@ -66,7 +69,7 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
       if (attempts === undefined) return failAtOnce(run, call, error);
       pausesQueue = isRetryLater(error) && error.pauseQueue;
       if (!(await planRetry(run, call, { ...step.options, attempts }, error)))
-        return run.record(call, { threw: "failure" }, finalFailure(call));
+        return run.record(call, { threw: "failure" }, finalFailure(run, call));
     }
   }
 }
@@ -92,7 +95,10 @@ async function save(run: HandlerRun, call: StepCall, step: StepArguments, done: 
   run.enqueue(call, run.now());
   try {
     const value = finishedStep(call.entry, json);
-    await run.port.steps.save({ key: call.key, name, value }, inSequence(writes));
+    await run.port.steps.save(
+      { key: call.key, name, value, isProgress: run.earnsAttempts },
+      inSequence(writes),
+    );
   } catch (error) {
     run.journal.spend(-bytes, name);
     throw error;
@@ -162,12 +168,18 @@ function whyBackoff({ entry: { failures, error } }: StepCall): string {
   return `attempt ${failures} failed with ${JSON.stringify(`${name}: ${message}`.slice(0, 120))}`;
 }
 
-function finalFailure({ name, entry }: StepCall): Ended {
-  const thrown = replayError(entry.error!);
+/** The first run gets a copy of the error too, so that it takes the path that every replay will take. */
+function finalFailure({ port }: HandlerRun, call: StepCall): Ended {
+  const { name, entry } = call;
+  const onMiss = () => {
+    call.isMisread = true;
+  };
+  const thrown = replayCause(entry.error!, port.settings.errors, onMiss);
   const fields = typeof thrown === "object" && thrown !== null ? thrown : undefined;
-  const cause =
-    thrown instanceof Error ? thrown : replayError({ ...describeError(thrown), fields });
-  return { error: new StepFailedError(name, entry.failures!, cause as Error) };
+  const cause = isNativeError(thrown) ? thrown : replayError({ ...describeError(thrown), fields });
+  const error = new StepFailedError(name, entry.failures!, cause as Error);
+  call.isMisread = false;
+  return { error };
 }
 
 /** Replays a failure that the handler has caught. If only the original error will do, the step runs again. */
@@ -178,7 +190,9 @@ async function replayFailure(run: HandlerRun, call: StepCall, step: StepArgument
     const onMiss = () => {
       call.isMisread = true;
     };
-    return run.replay(call, { error: replayWatchedError(call.entry.error!, onMiss) });
+    return run.replay(call, {
+      error: replayWatchedError(call.entry.error!, run.port.settings.errors, onMiss),
+    });
   }
   if (memory.originals.has(key)) return run.replay(call, { error: memory.originals.get(key) });
   run.replay(call, undefined);

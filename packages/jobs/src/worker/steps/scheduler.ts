@@ -5,7 +5,7 @@ import { cancelOpenCalls, precedesCancellation } from "./cancellation.js";
 import type { HandlerRun } from "./handler-run.js";
 import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.js";
 import { skippedCall } from "./replay-check.js";
-import { asksForOriginal } from "./review-end.js";
+import { asksForOriginal, guardError, lostClassError } from "./review-end.js";
 import { IN_SLOT_MS_MAX } from "./wait-calls.js";
 
 /** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
@@ -19,6 +19,9 @@ const lastResortMs = 1_000;
  * 3. Wait for a call that a replay lacks, or for the running steps.
  * 4. Deliver a graceful cancellation.
  * 5. Pause the job, or hand it back if the worker is closing.
+ *
+ * The handler gets one outcome at a time, and its promise callbacks run before the next. Otherwise the winner
+ * of a race would depend on the number of microtasks in each branch, and on what was stored by then.
  */
 export class Scheduler {
   readonly #run: HandlerRun;
@@ -35,6 +38,7 @@ export class Scheduler {
   mustGate(call: Call): boolean {
     const { state, order, port, gated, isCanceling } = this.#run;
     if (call.entry.within) return false;
+    if (this.#run.journal.guard !== undefined) return true;
     if (state !== "running") return state === "abandoned" || isCanceling;
     // Calls start in the order in which they were made.
     return isCanceling || gated.size > 0 || order.missing.size > 0 || port.notices.isClosing;
@@ -50,8 +54,13 @@ export class Scheduler {
     const next = run.state === "ended" ? order.queue[0] : order.next();
     if (next?.outcome !== undefined) return this.#deliver(next);
     if (run.state === "ended") return;
-    if (order.missing.size > 0 && this.#hasLeftPath && asksForOriginal(run)) return run.restart();
+    if (order.missing.size > 0 && this.#hasLeftPath && run.undoing === undefined) {
+      if (asksForOriginal(run)) return run.restart();
+      const error = lostClassError(run);
+      if (error !== undefined) return run.fail(error);
+    }
     const lacksCalls = this.#awaitMissing();
+    if (run.undoing !== undefined) return void (lacksCalls || run.undoing.onIdle());
     if (run.gated.size > 0) this.#openGates();
     waits?.update(run.busy.size === 0);
     if (waits?.isChecking === false && this.#endFirstWait()) return;
@@ -126,8 +135,8 @@ export class Scheduler {
   }
 
   get #isInserting(): boolean {
-    const { busy, gated, isCanceling, port } = this.#run;
-    const starting = isCanceling || port.notices.isClosing ? [] : gated.keys();
+    const { busy, gated, isCanceling, port, journal } = this.#run;
+    const starting = isCanceling || port.notices.isClosing || journal.guard ? [] : gated.keys();
     return [...busy, ...starting].some(({ entry }) => entry.isInserted);
   }
 
@@ -149,6 +158,7 @@ export class Scheduler {
   #openGates(): void {
     const run = this.#run;
     if (run.isCanceling || (run.port.notices.isClosing && this.#canLeave)) return;
+    if (run.journal.guard !== undefined) return;
     for (const call of run.gated.keys()) if (run.order.patienceFor(call) === 0) this.#open(call);
   }
 
@@ -195,6 +205,13 @@ export class Scheduler {
       if (pauser.hasRested(isNew ? 0 : lastResortMs)) this.#cancelOpenCalls();
       return false;
     }
+    const { guard } = run.journal;
+    if (guard !== undefined && gated.size > 0 && !run.port.notices.isClosing) {
+      // Another branch may still be on its way to the step.
+      const lagMs = run.journal.step(`step/${guard}`)!.lagMs ?? 0;
+      if (pauser.hasRested(lastResortMs + 2 * lagMs)) run.fail(guardError(guard));
+      return false;
+    }
     const receiver = run.waits?.lastResort();
     // A newer wait shows that the handler is not just busy with other work.
     const hasMovedOn =
@@ -220,9 +237,14 @@ export class Scheduler {
     const { wait, end } = receiver;
     if (!this.#canLeave) return this.#endWait(receiver);
     const isFirst = !run.hasOffer;
+    // A promise that the handler races again looks like a loser too, but then the newer wait is in that race.
+    const hasLost = run.waits!.all.some(
+      ({ call }) => call.entry.after! > wait.call.entry.after! && call.promise.resumesFunction,
+    );
     run.waits!.receivers.delete(wait.call);
     run.offer(wait.call, structuredClone(run.journal.loaded.messages[end.message!]!.result), () => {
       this.#endWait(receiver);
+      if (hasLost) run.port.warn(takenByLoser(wait.call));
       // Otherwise another call has got the same message, which only a new run can forget.
       if (isFirst) run.deliver(wait.call);
       else run.restart();
@@ -268,4 +290,9 @@ export class Scheduler {
       (error: unknown) => run.fail(error),
     );
   }
+}
+
+function takenByLoser({ givenName }: Call): string {
+  const what = `receive ${JSON.stringify(givenName)} has taken a message, although its function seems to have lost a race`;
+  return `${what}; pass receive itself to Promise.race`;
 }

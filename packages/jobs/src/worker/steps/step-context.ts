@@ -20,8 +20,10 @@ export class LazyStepContext implements StepContext {
   static readonly idempotencyKey = {
     enumerable: true,
     get(this: LazyStepContext) {
-      const { name, entry } = this.#call;
-      return idempotencyKeyOf(this.#port, [name, entry.generation ?? 0]);
+      const { key, name, entry } = this.#call;
+      const own = [name, entry.generation ?? 0];
+      // A step may be named like the undo of another.
+      return idempotencyKeyOf(this.#port, key.startsWith("undo/") ? [...own, "undo"] : own);
     },
   };
 

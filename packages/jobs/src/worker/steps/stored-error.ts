@@ -1,6 +1,7 @@
 import { isNativeError } from "node:util/types";
 import { describeError, property, truncated } from "../../api/job-errors.js";
 import type { StoredError } from "../../store/journal-entry.js";
+import { type ErrorClasses, findClass, noteClass } from "./error-classes.js";
 
 /** The characters of an error's messages and fields, with those of its causes. */
 const charsMax = 8_000;
@@ -20,31 +21,54 @@ export function storeError(thrown: unknown): StoredError {
   }
 }
 
-/** Returns a new copy, which the handler may change. */
-export function replayError(error: StoredError): unknown {
+/** Returns a new copy, which the handler may change. It has its class if that is known. */
+export function replayError(error: StoredError, listed?: ErrorClasses): unknown {
   if (!("message" in error)) return copyOf(error).value;
-  const { name, message, stack, fields, cause } = error;
-  const replayed = new Error(message, cause && { cause: replayError(cause) });
+  const { name, message, stack, fields, cause, classes = [] } = error;
+  const replayed = new Error(message, cause && { cause: replayError(cause, listed) });
   Object.defineProperty(replayed, "name", { value: name, writable: true, configurable: true });
   replayed.stack = stack ?? `${name}: ${message}`;
+  Object.setPrototypeOf(replayed, findClass(classes, listed)?.prototype ?? Error.prototype);
   return Object.defineProperties(replayed, Object.getOwnPropertyDescriptors(copyOf(fields ?? {})));
 }
 
-/** Like `replayError`. It calls `onMiss` if the handler tests for a class or a field that the copy has lost. */
-export function replayWatchedError(error: StoredError, onMiss: () => void): unknown {
-  if (!("isLossy" in error)) return replayError(error);
-  const prototype = new Proxy(Object.create(Error.prototype), {
+/** Like `replayError`. It calls `onMiss` if the handler tests for a class or a field that the copy may have lost. */
+export function replayWatchedError(
+  error: StoredError,
+  listed: ErrorClasses,
+  onMiss: () => void,
+): unknown {
+  const replayed = replayError(error, listed);
+  if (!("isLossy" in error)) return replayed;
+  const isCertain = findClass(error.classes ?? [], listed)?.isCertain === true;
+  const own = Object.getPrototypeOf(replayed);
+  const prototype = new Proxy(Object.create(own), {
     getPrototypeOf() {
-      onMiss();
-      return Error.prototype;
+      if (!isCertain) onMiss();
+      return own;
     },
     get(target, key, receiver) {
       const isField = typeof key === "string" && key !== "then" && !(key in target);
-      if (isField || key === "constructor") onMiss();
+      if (isField || (key === "constructor" && !isCertain)) onMiss();
       return Reflect.get(target, key, receiver);
     },
   });
-  return Object.setPrototypeOf(replayError(error), prototype);
+  return Object.setPrototypeOf(replayed, prototype);
+}
+
+/** Like `replayError`. It calls `onMiss` if the handler tests for a class, and this process lacks the error's. */
+export function replayCause(error: StoredError, listed: ErrorClasses, onMiss: () => void): unknown {
+  const replayed = replayError(error, listed);
+  const own = "classes" in error ? Object.getPrototypeOf(replayed) : undefined;
+  if (own === undefined || own.constructor.name === (error as { classes: string[] }).classes[0])
+    return replayed;
+  const prototype = new Proxy(Object.create(own), {
+    getPrototypeOf() {
+      onMiss();
+      return own;
+    },
+  });
+  return Object.setPrototypeOf(replayed, prototype);
 }
 
 function copyOf<Value extends object>(value: Value): Value {
@@ -68,7 +92,16 @@ function stored(thrown: unknown, budget: Budget, depth: number): StoredError {
   const cause = inner === undefined ? undefined : stored(inner, budget, depth + 1);
   const hasInstances = Object.values(values).some((one) => Object(one) === one && !isPlain(one));
   const isLossy = thrown.constructor.name !== "Error" || hasInstances || undefined;
-  return { isLossy, name, message, stack: depth === 0 ? stack : undefined, fields, cause };
+  const classes = noteClass(thrown);
+  return {
+    ...(isLossy && { isLossy }),
+    ...(classes.length > 0 && { classes }),
+    name,
+    message,
+    stack: depth === 0 ? stack : undefined,
+    fields,
+    cause,
+  };
 }
 
 /** Leaves out functions, instances of classes, and whatever exceeds the budget. */

@@ -34,7 +34,8 @@ export async function reachWait(
   until ??= NEVER;
   if (end === undefined || stored?.since === undefined)
     checkEnclosedWait(run, call, until - run.now());
-  if (kind === "message" && run.port.notices.hasOlderWorkers) await outlastOlderWorkers(run, call);
+  if (kind === "message" && run.port.notices.hasOlderWorkers)
+    await outlastOlderWorkers(run, call, "hasOlderWorkers");
   if (call.entry.until === undefined) {
     call.update({ until, since: stored?.since ?? call.entry.since });
     run.journal.set(call.key, call.entry);
@@ -64,10 +65,15 @@ export function checkEnclosedWait({ port }: HandlerRun, call: Call, forMs: numbe
 }
 
 /** Holds a call back while the queue has a worker that would ignore its entry. */
-export async function outlastOlderWorkers(run: HandlerRun, call: Call): Promise<void> {
-  const feature = call.kind === "step" ? "attempts for steps" : "receive";
-  const why = `the queue has a worker older than 0.5.0, which does not support ${feature}; upgrade or stop that worker`;
+export async function outlastOlderWorkers(
+  run: HandlerRun,
+  call: Call,
+  notice: "hasOlderWorkers" | "lacksUndo",
+): Promise<void> {
+  const ofJournal = call.kind === "step" ? "attempts for steps" : "receive";
+  const [release, feature] = notice === "lacksUndo" ? ["0.6.0", "undo"] : ["0.5.0", ofJournal];
+  const why = `the queue has a worker older than ${release}, which does not support ${feature}; upgrade or stop that worker`;
   run.port.warn(`it is held back, because ${why}`);
-  while (run.port.notices.hasOlderWorkers)
+  while (run.port.notices[notice])
     await run.hold(call, { kind: "backoff", until: run.now() + olderWorkersPollMs, why });
 }

@@ -16,7 +16,7 @@ export interface StepAttempt {
   readonly after: Call | undefined;
   /** The functions that it has given to `job.onComplete`. */
   writes?: Write[];
-  /** How many calls with each name it has made that have succeeded. */
+  /** The number that its last finished call with each name had. See `CallNames`. */
   uses?: Map<string, number>;
   isOver: boolean;
 }

@@ -169,7 +169,8 @@ export class RemoteAttempt implements AttemptPort {
     const number = ++this.#lastWrite;
     if (write !== undefined) this.#writes.set(number, [write]);
     try {
-      await this.#peer.call("save", this.#number, step, write && number);
+      const attemptsMax = await this.#peer.call("save", this.#number, step, write && number);
+      this.attempt = { ...this.attempt, attemptsMax };
     } finally {
       this.#writes.delete(number);
     }

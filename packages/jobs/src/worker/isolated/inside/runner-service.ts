@@ -2,7 +2,7 @@ import { systemClock } from "@d-engine/client/internal";
 import { type Clock, realTime } from "@d-engine/core";
 import type { JobHandler } from "../../../api/handler-types.js";
 import { jobContexts } from "../../../api/trace-context.js";
-import type { Notices } from "../../steps/attempt-port.js";
+import type { Notices, StepSettings } from "../../steps/attempt-port.js";
 import { type PackedError, packError, unpackError } from "../packed-errors.js";
 import { Peer } from "../peer.js";
 import {
@@ -16,7 +16,7 @@ import {
 import { RemoteAttempt, type RunnerPorts } from "./remote-attempt.js";
 import type { WorkerLink } from "./worker-link.js";
 
-type Import = (url: string) => Promise<{ readonly default?: unknown }>;
+type Import = (url: string) => Promise<{ readonly default?: unknown; readonly errors?: unknown }>;
 
 /** Serves the worker's calls inside a thread or child process. */
 export class RunnerService implements RunnerCalls {
@@ -24,6 +24,7 @@ export class RunnerService implements RunnerCalls {
   readonly #import: Import;
   #handler: JobHandler<unknown, unknown> | undefined;
   #attempt: RemoteAttempt | undefined;
+  #errors: StepSettings["errors"];
   #running: Promise<unknown> | undefined;
   #dateShiftMs = 0;
 
@@ -39,7 +40,7 @@ export class RunnerService implements RunnerCalls {
   }
 
   async load(url: string): Promise<void> {
-    const { default: exported } = await this.#import(url);
+    const { default: exported, errors } = await this.#import(url);
     // A CommonJS module that was compiled from an ES module has `exports.default`.
     const handler = typeof exported === "function" ? exported : Object(exported).default;
     if (typeof handler !== "function") {
@@ -48,10 +49,18 @@ export class RunnerService implements RunnerCalls {
       throw Object.assign(error, { code: NO_HANDLER });
     }
     this.#handler = handler;
+    // Released handler files may export something else under this name.
+    const classes = [errors ?? Object(exported).errors].flat();
+    this.#errors = classes.filter(
+      (one) => typeof one === "function" && one.prototype instanceof Error,
+    );
   }
 
   run(start: AttemptStart): Promise<HandlerEnd> {
-    const attempt = new RemoteAttempt(start, this.#ports);
+    const attempt = new RemoteAttempt(
+      { ...start, settings: { ...start.settings, errors: this.#errors } },
+      this.#ports,
+    );
     const running = attempt.run(this.#handler!);
     this.#attempt = attempt;
     this.#running = running;
