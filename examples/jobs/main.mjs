@@ -49,7 +49,7 @@ if (role === undefined) {
   receipts.work(
     async (job) => {
       const { order, address } = job.data;
-      // A job can run more than once. Give a real mail service `job.id` as an idempotency key.
+      // A job can run more than once. Give a real mail service `job.idempotencyKey`.
       console.log(`the ${role} worker mails ${address}, attempt ${job.attempt}`);
       if (role === "crashing") process.kill(process.pid, "SIGKILL");
       if (!address.includes("@")) throw new PermanentFailure("invalid address"); // no retries

@@ -37,8 +37,9 @@ const RUN: Action = {
     "stops waiting for its time, and goes to the back of the queue. Waits for signals and children continue.",
 };
 const CANCEL: Action = {
-  ...{ verb: "Cancel", done: "canceled", paths: { one: "cancel-job", all: "remove-jobs" } },
-  effect: "is deleted unfinished, and so are its unfinished children. This cannot be undone.",
+  ...{ verb: "Cancel", done: "canceled", paths: { one: "cancel-job", all: "cancel-jobs" } },
+  effect:
+    "runs the undo of its steps and is deleted unfinished, and so are its unfinished children. This cannot be reversed.",
 };
 const REMOVE: Action = {
   ...{ verb: "Remove", done: "removed", paths: { one: "remove-job", all: "remove-jobs" } },

@@ -76,14 +76,17 @@ function spansOf(queue: QueueRef, job: Job): Span[] {
   });
   const isRunning = ({ kind, name, state }: StepRow) =>
     kind === "step" && state === "waiting" && job.runningSteps?.some((one) => one.name === name);
+  const shown = job.steps.filter((step) => !isRunning(step));
+  const isOwed = ({ isUndo, state }: StepRow) => isUndo && state !== "done";
   const groups = [
     ...attempts.map((span) => [span]),
-    ...job.steps.filter((step) => !isRunning(step)).map((step) => stepSpans(queue, step)),
+    ...shown.filter((step) => !isOwed(step)).map((step) => stepSpans(queue, step)),
     ...runningSpans(job).map((span) => [span]),
   ];
   const timeOf = ([span]: Span[]) => span?.startedAt ?? span?.endedAt ?? 0;
   // The sort is stable, so an attempt stays before the step that starts with it.
   const spans = groups.sort((a, b) => timeOf(a) - timeOf(b)).flat();
+  spans.push(...shown.filter(isOwed).flatMap((step) => stepSpans(queue, step)));
   const [first] = job.attemptLog;
   const isFirst =
     first === undefined

@@ -197,6 +197,7 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   "end-backoffs": ["root", job],
   "retry-failure": ["root", { ...job, failure: "f-0123456789ab" }],
   "run-failure": ["root", { ...job, failure: "f-0123456789ab" }],
+  "cancel-jobs": ["root", { ...job, state: "delayed" }],
   "remove-jobs": ["root", { ...job, state: "completed" }],
   "pause-queue": ["root", job],
   "send-signal": ["root", { ...job, signal: "go", value: "" }],

@@ -26,7 +26,7 @@ export type {
   InspectedState,
   QueueInspector,
 } from "./inspect/queue-inspector.js";
-export { startedAttempts } from "./inspect/queue-inspector.js";
+export { cancelAllIn, startedAttempts } from "./inspect/queue-inspector.js";
 export { readWorkers } from "./inspect/read-workers.js";
 export {
   type Capacity,

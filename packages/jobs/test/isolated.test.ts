@@ -351,3 +351,23 @@ describe("a handler file", () => {
     expect(() => jobs.work(new URL("data:,"))).toThrow(/path or file: URL/);
   });
 });
+
+it("gives a handler file its listed classes, its earned attempts, and a timeout for a busy step", async () => {
+  const { jobs, onError } = await testQueue();
+  const file = fileWith(`
+    class Declined extends Error {}
+    export const errors = [Declined];
+    export default async (job) => {
+      if (job.attempt === 1) throw new Error("once");
+      await job.step("progress", () => 1);
+      const limit = job.attemptsMax;
+      const causeOf = (name, work) => job.step(name, work, { attempts: 1, timeoutMs: 300 }).catch(({ cause }) => cause);
+      const card = await causeOf("card", () => Promise.reject(new Declined()));
+      const busy = await causeOf("busy", () => { for (;;); });
+      return [limit, card instanceof Declined, busy.code];
+    };`);
+  jobs.work(file, { onError });
+  const { id } = await jobs.add(null, { attempts: 3, backoff: { fixedMs: 0 } });
+  expect(await jobs.result(id)).toEqual([4, true, "WAIT_TIMEOUT"]);
+  expect(() => jobs.work(file, { errors: [] })).toThrow("a file exports its errors");
+});

@@ -497,8 +497,13 @@ describe("a deploy", () => {
     ["the step", () => "done", "the handler returns before it"],
     [
       "the way to the step",
-      (job, step) => job.step("new", () => fail()).then(() => saga(job, step)),
+      (job, step) => job.sleep("new", 1).then(() => saga(job, step)),
       'stops before it at "new"',
+    ],
+    [
+      "a value on that way",
+      (job, step) => job.step("new", () => ({ fee: 1 })).then(({ fee }) => fee && saga(job, step)),
+      'the result of step "new" is needed',
     ],
   ])("that removes %s fails the undo, until the old code is back", (_, changed, message) =>
     withQueue(async (bed) => {
@@ -519,6 +524,24 @@ describe("a deploy", () => {
       await bed.drained();
       expect(log).toEqual(["charge", "undo charge id"]);
     })(),
+  );
+
+  it(
+    "that inserts a step ahead of an undo does not keep a paused job from being undone",
+    withQueue(async (bed) => {
+      const { log, step } = shop();
+      let isNew = false;
+      bed.work(async (job) => {
+        if (isNew) await step(job, "check");
+        await saga(job, step);
+      });
+      const { id } = await bed.jobs.add(null);
+      await bed.cluster.advance(100);
+      isNew = true;
+      await bed.jobs.cancel(id);
+      await bed.drained();
+      expect([log, await bed.jobs.get(id)]).toEqual([["charge", "undo charge id"], undefined]);
+    }),
   );
 
   it(

@@ -1,6 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import { type Queue, queue } from "@d-engine/jobs";
 import type { QueueInspector } from "@d-engine/jobs/internal";
+import { cancelAllIn } from "@d-engine/jobs/internal";
 import type { ChangeAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
 import { invalid } from "../http/refusal.js";
@@ -40,6 +41,10 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
   [
     "/api/run-failure",
     changeJobs((jobs, fields) => jobs.runAllNow({ failure: textOf(fields, "failure") })),
+  ],
+  [
+    "/api/cancel-jobs",
+    changeJobs((jobs, fields) => cancelAllIn(jobs, stateOf(fields, queueOf(fields)))),
   ],
   [
     "/api/remove-jobs",

@@ -83,13 +83,15 @@ export async function readJobPage(fields: Fields, { store }: StoreContext): Prom
   const now = realTime.wallMs();
   if (details === undefined) return { job: null, now };
   const hinted = await misspellingHint(client, ref, [details]);
+  // A mailbox may have 16 MiB.
+  const { unreadMessages, ...shown } = details;
   const { attemptLog, logs } = details;
   const steps = details.steps.map((step) => ({
     ...step,
     result: jsonText(step.result, valueChars.row),
   }));
   const job = {
-    ...rowOf(hinted(details), valueChars.page),
+    ...rowOf(hinted(shown), valueChars.page),
     attemptLog,
     steps,
     ...(logs && { logs }),
@@ -108,7 +110,8 @@ export function listedRow(job: InspectedJob): JobRow {
     name: job.error.name,
     message: cut(job.error.message, valueChars.row),
   };
-  const { attemptLog, steps, logs, ...listed } = job as InspectedJob & Record<string, unknown>;
+  const { attemptLog, steps, logs, unreadMessages, ...listed } = job as InspectedJob &
+    Record<string, unknown>;
   return rowOf({ ...listed, error }, valueChars.row);
 }
 

@@ -327,6 +327,9 @@ export const checkRetry = declareCall("retry", {
     },
   }),
 });
+export const checkCancelAll = declareCall("cancelAll", {
+  state: isOneOf("waiting", "delayed", "active"),
+});
 export const checkRemoveAll = declareCall("removeAll", { state: isState });
 const isFollowOptions = isOptions<FollowOptions>({ signal: CALL_CHECKS.signal });
 export const checkFollow = declareCall("follow", { id: isName, options: isFollowOptions });

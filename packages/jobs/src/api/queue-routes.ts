@@ -57,6 +57,7 @@ export function queueRoutes(name: string) {
     runNow: waits(),
     retryAll: waits(),
     runAllNow: waits(),
+    cancelAll: waits(),
     removeAll: waits(),
     delete: waits(),
     pause: waits(),

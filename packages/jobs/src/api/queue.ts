@@ -28,6 +28,7 @@ import { QueueStore } from "../store/queue-store.js";
 import { awaitResult, countJobs, readJobs } from "../store/read-jobs.js";
 import { readOutput } from "../store/read-output.js";
 import {
+  cancelAll,
   cancelJob,
   changeJob,
   configure,
@@ -45,6 +46,7 @@ import {
   checkAdd,
   checkAddMany,
   checkCancel,
+  checkCancelAll,
   checkChange,
   checkConfigure,
   checkCounts,
@@ -545,6 +547,19 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
+   * Calls `cancel` for all jobs in a state, and resolves to their number. Unlike `removeAll`, it lets them
+   * undo their steps.
+   *
+   * @example
+   * await mails.cancelAll("delayed");
+   * @throws EngineError as `retryAll` does
+   */
+  async cancelAll(state: "waiting" | "delayed" | "active"): Promise<number> {
+    checkCancelAll({ state });
+    return await this.#inBulk("cancelAll", (bulk) => cancelAll(bulk, state));
+  }
+
+  /**
    * Calls `remove` for all jobs in a state, and resolves to their number.
    *
    * @example
@@ -558,7 +573,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Removes all jobs and the settings of the queue, and resolves to the number of jobs. Running jobs
-   * are canceled. The queue exists again as soon as a job is added, and for as long as it has workers.
+   * are stopped, and no step is undone. The queue exists again as soon as a job is added, and for as long as it has workers.
    *
    * @throws EngineError as `retryAll` does. An interrupted call leaves the queue paused.
    */

@@ -20,7 +20,9 @@ export interface InspectedJob extends Omit<JobInfo, "state"> {
 }
 
 /** A job in either kind of queue, with its past. */
-export interface InspectedDetails extends InspectedJob, Pick<JobDetails, "attemptLog" | "steps"> {
+export interface InspectedDetails
+  extends InspectedJob,
+    Pick<JobDetails, "attemptLog" | "steps" | "unreadMessages"> {
   /** The last 100 lines that a BullMQ job has logged. */
   readonly logs?: readonly string[];
 }
@@ -73,6 +75,12 @@ export interface QueueInspector {
 
 /** Both kinds of queue have all the calls. Some are optional only for the sake of users' own stand-ins. */
 export type FullInspector = Required<QueueInspector>;
+
+/** Cancels the jobs in a state. Only a `Queue` has steps to undo, so for BullMQ that is a removal. */
+export function cancelAllIn(jobs: QueueInspector, state: InspectedState): Promise<number> {
+  const { cancelAll } = jobs as { cancelAll?: (state: InspectedState) => Promise<number> };
+  return cancelAll === undefined ? jobs.removeAll(state) : cancelAll.call(jobs, state);
+}
 
 /** Counts the attempts that have started. `attempts` leaves out one that has given up its slot to wait. */
 export function startedAttempts({

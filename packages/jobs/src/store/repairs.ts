@@ -97,6 +97,14 @@ export async function removeAll(bulk: Bulk, state: JobState): Promise<void> {
   await bulk.cancelOrphans();
 }
 
+/** Goes backward, as `removeAll` does. */
+export async function cancelAll(bulk: Bulk, state: JobState): Promise<void> {
+  await bulk.each(state, "descending", (change, job) => {
+    return !job.claim?.entry.isCanceled && !job.record.undo?.isCanceled && cancelJob(change, job);
+  });
+  await bulk.cancelOrphans();
+}
+
 export async function deleteQueue(bulk: Bulk): Promise<void> {
   await bulk.commit((change) => configure(change, { isPaused: true }));
   for (let pass = 0, before = -1; pass < deletePassesMax && bulk.changed > before; pass++) {

@@ -215,6 +215,7 @@ const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filt
   "end-backoffs": { right: "root", fields: job },
   "retry-failure": { right: "root", fields: { ...job, failure: "f-0123456789ab" } },
   "run-failure": { right: "root", fields: { ...job, failure: "f-0123456789ab" } },
+  "cancel-jobs": { right: "root", fields: { ...job, state: "delayed" } },
   "remove-jobs": { right: "root", fields: { ...job, state: "failed" } },
   "pause-queue": { right: "root", fields: { ...job, paused: true } },
   "send-signal": { right: "root", fields: { ...job, signal: "go", value: "" } },

@@ -4,4 +4,5 @@
  */
 export const ADDED: Readonly<Record<string, readonly string[]>> = {
   "d-engine/coordination": ["CounterAddOptions"],
+  "d-engine/jobs": ["JobUndo", "UndoContext"],
 };

@@ -269,12 +269,14 @@ function addSend(queue: Command, io: CliIo, finish: Finish): void {
 const removals = [
   {
     verb: "cancel",
-    description: "remove an unfinished job; the signal of a running job aborts",
+    description:
+      "undo the steps of an unfinished job and remove it; the signal of a running job aborts",
     states: ["waiting", "delayed", "active", "waiting-children"],
   },
   {
     verb: "remove",
-    description: "remove a job in any state; a running job is canceled first",
+    description:
+      "remove a job in any state without undoing its steps; a running job is stopped first",
     states: QUEUE_STATES.bullmq,
   },
 ] as const;

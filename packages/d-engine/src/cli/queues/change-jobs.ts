@@ -2,6 +2,7 @@ import { signalValue } from "@d-engine/console/internal";
 import { EngineError } from "@d-engine/core";
 import { queue, type RunAllNowOptions } from "@d-engine/jobs";
 import type { InspectedState } from "@d-engine/jobs/internal";
+import { cancelAllIn } from "@d-engine/jobs/internal";
 import { canAsk } from "../ask-secret.js";
 import type { CliIo } from "../cli-io.js";
 import { confirm } from "../confirm.js";
@@ -79,7 +80,7 @@ export function removal(one: "cancel" | "remove", state: InspectedState | undefi
       : { done: "removed", verb: "Remove" }),
     kind: scope === undefined ? "job" : `${scope} job`,
     one,
-    all: ({ jobs }) => jobs.removeAll(state!),
+    all: ({ jobs }) => (one === "cancel" ? cancelAllIn(jobs, state!) : jobs.removeAll(state!)),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { AttemptInfo, JobError, StepInfo } from "@d-engine/jobs";
+import type { AttemptInfo, JobError, JobUndo, StepInfo } from "@d-engine/jobs";
 import { counted, type InspectedDetails, startedAttempts } from "@d-engine/jobs/internal";
 import { table, timeCell } from "../listings/table.js";
 import {
@@ -36,6 +36,9 @@ export function jobLines(job: InspectedDetails): string[] {
     ...failedSteps(job).map((text) => ["failed step", text] as const),
     ["last error", errorText(job.error)],
     ...traceOf(job.error),
+    ["undoing", job.undo && undoText(job.undo)],
+    ...traceOf(job.undo?.error),
+    ...(job.unreadMessages ?? []).map((one) => ["unread", JSON.stringify(one)] as const),
     ...(job.logs ?? []).map((line) => ["log", line] as const),
   ]);
   const values = (["data", "progress", "result"] as const).flatMap((title) =>
@@ -43,6 +46,11 @@ export function jobLines(job: InspectedDetails): string[] {
   );
   const hasTimeline = job.steps.length > 0 || job.attemptLog.length > 1;
   return [...fields, ...values, ...(hasTimeline ? ["", ...timelineTable(job)] : [])];
+}
+
+function undoText({ state, failures, error }: JobUndo): string {
+  if (error === undefined) return state;
+  return `${state}; ${error.step ?? "an undo"} has failed ${counted(failures, "time")}: ${errorText(error)}`;
 }
 
 /** Names the steps that back off, and that of the last error unless it has succeeded since. */
@@ -115,7 +123,8 @@ function timelineTable({
         String(step.attempts ?? ""),
         outcomeOf(step),
       ];
-      return { at: startedAt ?? endedAt ?? 0, rows: [own, ...childRows] };
+      const at = startedAt ?? endedAt ?? (step.isUndo ? Number.MAX_SAFE_INTEGER : 0);
+      return { at, rows: [own, ...childRows] };
     });
   const rows = [...attempts, ...parts, ...running]
     .sort((a, b) => a.at - b.at)

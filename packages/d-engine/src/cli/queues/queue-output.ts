@@ -41,7 +41,7 @@ export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boole
 
 /** Formats why a queue's jobs wait, its limits and its workers. */
 export function queueLines(status: AnyQueueStatus): string[] {
-  const { reason, limits, workers, workerCount, counts, backingOff } = status;
+  const { reason, limits, workers, workerCount, counts, backingOff, failedUndos } = status;
   const { concurrency, rate, groupConcurrency, jobsMax } = limits;
   const all = [
     `concurrency ${concurrency ?? "unlimited"}`,
@@ -60,6 +60,12 @@ export function queueLines(status: AnyQueueStatus): string[] {
     [
       "failures",
       counts.failed || backingOff ? 'run "d-engine queue failures" to see their causes' : "",
+    ],
+    [
+      "undoing",
+      failedUndos
+        ? `${counted(failedUndos, "job has", "jobs have")} a failed undo; retry continues it`
+        : "",
     ],
     ["longest run", longestRunText(status)],
     ["limits", all.join(", ")],

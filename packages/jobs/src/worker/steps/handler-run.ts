@@ -280,6 +280,11 @@ export class HandlerRun {
     this.deliver(call);
   }
 
+  /** Resolves a call without a place in the order. Only an undoing, which stores no outcome, may do that. */
+  skip(call: Call, value: unknown): void {
+    this.#resolve(call, { value });
+  }
+
   deliver(call: Call): void {
     this.order.onDelivered(call);
     this.check?.onDelivered();

@@ -20,6 +20,7 @@ import { replayError } from "./stored-error.js";
 
 /** How long a handler that seems stuck may take to reach a step, on top of twice the time that it once took. */
 const patienceMs = { usual: 1_000, afterOtherWork: 10_000 };
+const skippedMax = 20;
 
 /**
  * An attempt that undoes a job's steps (rule: complete-or-undo). The `undo` functions are closures, which only
@@ -38,6 +39,7 @@ export class Undoing {
   readonly #unreached: Set<string>;
   readonly #options = new Map<string, StepOptions<unknown> | undefined>();
   #patience: Timer | undefined;
+  #skipped = 0;
 
   constructor(run: HandlerRun) {
     this.#run = run;
@@ -74,9 +76,30 @@ export class Undoing {
     const lagMs = lags.reduce((most, one) => Math.max(most, one.lagMs ?? 0), 0);
     const waitMs = lagMs === 0 ? patienceMs.usual : patienceMs.afterOtherWork + 2 * lagMs;
     const why = `the handler stops before it at ${JSON.stringify(stuck?.name)}, which has no stored outcome`;
-    this.#patience = run.port.clock.setTimer(waitMs, () =>
-      run.conclude("abandoned", () => this.undoAll({ value: why })),
+    this.#patience = run.port.clock.setTimer(waitMs, () => {
+      this.#patience = undefined;
+      if (!this.#skipInserted()) run.conclude("abandoned", () => this.undoAll({ value: why }));
+    });
+  }
+
+  /**
+   * Passes over the steps that a deploy has put ahead of an owed one. They must not run, and their results
+   * cannot be made up, so any use of those throws. Only a paused job is treated like this: its wait keeps the
+   * handler from running on to its end, as if the job had completed.
+   */
+  #skipInserted(): boolean {
+    const run = this.#run;
+    const isPaused = [...run.journal.loaded.entries.values()].some(
+      (one) => !isStep(one) && one.order === undefined,
     );
+    if (!isPaused || this.#unreached.size === 0 || run.order.missing.size === 0) return false;
+    const inserted = [...run.open].filter(
+      ({ kind, isKnown, name }) => kind === "step" && !isKnown && !this.#options.has(name),
+    );
+    this.#skipped += inserted.length;
+    if (this.#skipped > skippedMax) return false;
+    for (const call of inserted) run.skip(call, unknownResult(call));
+    return inserted.length > 0;
   }
 
   /** Runs the undos. `end` says how the replay has ended, if it has not reached them all. */
@@ -154,4 +177,15 @@ export class Undoing {
     }
     return new PermanentFailure(`${what}, but ${why}; ${advice}`);
   }
+}
+
+function unknownResult({ name }: Call): unknown {
+  const refuse = (_: object, key?: unknown) => {
+    // Resolving a promise reads this.
+    if (key === "then") return undefined as never;
+    throw new PermanentFailure(
+      `the result of step ${JSON.stringify(name)} is needed, but that step is new, and an undoing starts no step`,
+    );
+  };
+  return new Proxy({}, { get: refuse, has: refuse, ownKeys: refuse });
 }
