@@ -1,7 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
+import { txnParts } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { onTestFinished, vi } from "vitest";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
+import { usingReserveUpTo } from "../src/core/reserve.js";
 import { type JobInfo, type JobState, queue } from "../src/index.js";
 
 /** Starts an in-memory engine for one test, and collects the process warnings meanwhile. */
@@ -35,6 +37,19 @@ export async function fillStore(client: EngineClient): Promise<void> {
   await untilFull((at) => client.put(`filler/${at}`, "f".repeat(100_000)));
   const lease = await client.grantLease(3_600_000);
   await untilFull((at) => client.put(`filler/leased/${at}`, "f".repeat(4_000), { lease }));
+}
+
+/** Fills the store and this much of the job reserve, as the steps of another queue would. */
+export async function fillReserve(client: EngineClient, percent: number): Promise<void> {
+  await fillStore(client);
+  const reserve = usingReserveUpTo("_coordination/jobs/other/", percent);
+  const value = new Uint8Array(500_000);
+  await untilFull((at) =>
+    client
+      .txn()
+      .of(txnParts([reserve], [{ kind: "put", key: `filler/steps/${at}`, value }]))
+      .commit(),
+  );
 }
 
 /** Blocks the event loop, as a computation does. */

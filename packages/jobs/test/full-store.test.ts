@@ -1,7 +1,7 @@
 import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
 import { type Job, queue } from "../src/index.js";
-import { fillStore, testEngine, untilFull } from "./engine-bed.js";
+import { fillReserve, fillStore, testEngine, untilFull } from "./engine-bed.js";
 import { numbers } from "./queue-bed.js";
 
 const small = { storeBytesMax: 4_000_000 };
@@ -43,32 +43,30 @@ it("reports a job whose data was deleted, and does not run it", async () => {
 });
 
 describe("a full store", () => {
-  /** Starts more jobs with large results than the job reserve covers, and waits until one is held up. */
+  /** Starts a job whose result finds both the store and the job reserve full. */
   async function withoutRoom() {
     const { client, warnings } = await testEngine(small);
     const jobs = queue(client, "q");
-    const added = await jobs.addMany(numbers(3).map((data) => ({ data })));
-    await fillStore(client);
-    const worker = jobs.work(() => "r".repeat(900_000));
+    const { id } = await jobs.add(null);
+    const worker = jobs.work(() => fillReserve(client, 75).then(() => "r".repeat(50_000)));
     await expect
       .poll(() => warnings.join())
       .toContain("the end of a job is waiting for free space");
-    return { client, warnings, jobs, worker, last: added.at(-1)!.id };
+    return { client, warnings, jobs, worker, id };
   }
 
   it("keeps a result that does not fit until there is room", async () => {
-    const { client, jobs, worker, last } = await withoutRoom();
+    const { client, jobs, worker, id } = await withoutRoom();
     await client.deleteRange({ prefix: "filler/" });
-    expect(await jobs.result(last)).toHaveLength(900_000);
-    await worker.close();
-    expect(worker.stats).toMatchObject({ claimed: 3, completed: 3, failed: 0 });
+    expect(await jobs.result(id)).toHaveLength(50_000);
+    expect(worker.stats.claimed).toBe(1);
   });
 
   it("completes a job without its result if the worker closes meanwhile, and says so", async () => {
-    const { warnings, jobs, worker } = await withoutRoom();
+    const { warnings, jobs, worker, id } = await withoutRoom();
     await worker.close();
-    const [{ id }] = (await jobs.list("completed")).jobs.filter((job) => job.isResultDropped);
     await expect(jobs.result(id)).rejects.toMatchObject({ code: "DISK_FULL" });
+    expect(await jobs.get(id)).toMatchObject({ state: "completed", isResultDropped: true });
     expect(warnings.join()).toContain("completed without its result");
   });
 

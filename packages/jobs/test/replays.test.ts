@@ -65,6 +65,18 @@ describe("an attempt after an error outside of steps", () => {
   );
 
   it(
+    "runs steps that are named after the attempt",
+    withWarnings(async (bed) => {
+      const handler = async (job: Job<unknown>) => {
+        for (const name of ["fetch", "check"]) await job.step(`${name}-${job.attempt}`, () => 1);
+        return job.attempt < 3 ? fail() : "ready";
+      };
+      bed.work(handler, { stepDefaults: { attempts: 3 } });
+      expect(await bed.jobs.result((await bed.jobs.add(null)).id)).toBe("ready");
+    }),
+  );
+
+  it(
     "lets a deploy insert a step once the job has got past the error",
     withQueue(async (bed) => {
       let isNew = false;

@@ -1,28 +1,12 @@
-import type { EngineClient } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
 import { describe, expect, it } from "vitest";
-import { usingReserveUpTo } from "../src/core/reserve.js";
 import { type Job, queue } from "../src/index.js";
-import { fillStore, testQueue, untilFull } from "./engine-bed.js";
+import { fillReserve, fillStore, testQueue } from "./engine-bed.js";
 import { numbers } from "./queue-bed.js";
 
 const small = { storeBytesMax: 4_000_000, closeTimeoutMs: 2 };
 const large = "x".repeat(60_000);
 const jobsOf = (count: number, name = "") =>
   numbers(count).map((data) => ({ data, id: `${name}${data}` }));
-
-/** Fills the store and this much of the job reserve, as the steps of another queue would. */
-async function fillReserve(client: EngineClient, percent: number): Promise<void> {
-  await fillStore(client);
-  const reserve = usingReserveUpTo("_coordination/jobs/other/", percent);
-  const value = new Uint8Array(500_000);
-  await untilFull((at) =>
-    client
-      .txn()
-      .of(txnParts([reserve], [{ kind: "put", key: `filler/steps/${at}`, value }]))
-      .commit(),
-  );
-}
 
 describe("a full store", () => {
   it.each<[string, (job: Job<unknown>) => unknown]>([

@@ -145,7 +145,10 @@ export class Explainer {
     });
   }
 
-  async #ofWait({ runAt = NEVER, waits, brood }: JobRecord, wait: StoredWait): Promise<JobReason> {
+  async #ofWait(
+    { runAt = NEVER, waits, brood: familyId }: JobRecord,
+    wait: StoredWait,
+  ): Promise<JobReason> {
     const name = JSON.stringify(wait.name);
     // `runAt` is the earliest deadline, and the record does not say whose.
     const ownsDeadline = waits!.filter(({ kind, why }) => kind !== "children" || why).length === 1;
@@ -185,7 +188,7 @@ export class Explainer {
       case "children": {
         if (wait.why !== undefined)
           return { kind: "children", message: `It is waiting in step ${name}: ${wait.why}.` };
-        const prefix = this.#store.keys.children(brood!, wait.name);
+        const prefix = this.#store.keys.children(familyId!, wait.name);
         const { count } = await this.#store.read({ prefix }, { ...this.#options, countOnly: true });
         return { ...childrenReason(count, wait.name), ...deadline };
       }

@@ -36,11 +36,11 @@ export async function addChildren(
   const { store, draft } = ofParent;
   const { id, record } = job;
   const ofChildren = changes.of(store.sibling(queue));
-  const brood = record.brood ?? ofParent.order();
-  if (record.brood === undefined) await ofParent.extend(job, { brood });
+  const familyId = record.brood ?? ofParent.order();
+  if (record.brood === undefined) await ofParent.extend(job, { brood: familyId });
   const resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(childResultsBytesMax / count));
   const linked = jobs.map(({ index, job: one }) => {
-    const parent = { queue: store.name, id, brood, step, index, resultBytesMax };
+    const parent = { queue: store.name, id, brood: familyId, step, index, resultBytesMax };
     return { ...one, record: changed(one.record, { version: EXTENDED, parent }) };
   });
   const key = store.keys.step(id, `children/${step}`);
@@ -60,7 +60,8 @@ export async function addChildren(
   // If the queue is full of waiting parents, only their children can drain it.
   const mayOverflow =
     (queue === store.name || queue === record.parent?.queue) &&
-    (await store.read({ prefix: store.keys.children(brood, step) }, { countOnly: true })).count < 1;
+    (await store.read({ prefix: store.keys.children(familyId, step) }, { countOnly: true })).count <
+      1;
   const room = await takeRoom(ofChildren, jobs.length, Number(mayOverflow));
   if (room < jobs.length) return room;
   for (const { record: own, json } of linked) {
@@ -80,9 +81,12 @@ async function takeRoom(change: QueueChange, wanted: number, granted: number): P
 }
 
 function keysOf({ store: { keys } }: QueueChange, child: JobRecord) {
-  const { id, brood, step, index } = child.parent!;
+  const { id, brood: familyId, step, index } = child.parent!;
   const place = sortable(index);
-  return { openKey: keys.children(brood, step) + place, endedKey: keys.results(id, step) + place };
+  return {
+    openKey: keys.children(familyId, step) + place,
+    endedKey: keys.results(id, step) + place,
+  };
 }
 
 async function readChild(ofParent: QueueChange, child: JobRecord) {
@@ -126,8 +130,8 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
   if (job?.record.undo?.state === "failed") {
     ofChildren.reschedule(job, changed(job.record, { ...resumedUndoing(job.record), parent }));
   } else if (job === undefined || job.record.state === "failed") {
-    const { brood, failedStep } = open ?? retained ?? {};
-    const record = job?.record ?? changed(child.record, { brood, failedStep });
+    const { brood: familyId, failedStep } = open ?? retained ?? {};
+    const record = job?.record ?? changed(child.record, { brood: familyId, failedStep });
     if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
     const rewind = await planRewind(ofChildren, { id, record });
     // The child has undone its work, so its failure stands until it is retried from a step.

@@ -1,9 +1,12 @@
 /*
- * Parents and children. Each unfinished child has a key under `child/` in its parent's queue. The
+ * Parents and children. A parent's `familyId` names the keys of its children. Stored values have it under
+ * the name `brood`, which releases depend on.
+ *
+ * Each unfinished child has a key under `child/` in its parent's queue. The
  * transaction that ends the child replaces that key with its result, and the last one wakes the parent.
  *
  * A parent may have more children than one transaction can cancel. Its end therefore only writes
- * `orphans/BROOD`, and `cancelOrphans` does the rest, in the caller or in any worker of the queue.
+ * `orphans/FAMILY`, and `cancelOrphans` does the rest, in the caller or in any worker of the queue.
  *
  * A parent that has failed may be retried, so its children are only suspended: they are canceled, gracefully
  * if they have begun, but their journals and their keys under `child/` stay until the parent is gone.
@@ -27,7 +30,7 @@ export interface OpenChild {
   readonly failedStep?: string | undefined;
 }
 
-/** The value of `orphans/BROOD`: `true` to cancel the children, or the key from which to suspend them. */
+/** The value of `orphans/FAMILY`: `true` to cancel the children, or the key from which to suspend them. */
 export type Orphans = true | { readonly suspendFrom: string };
 
 /** How a child has ended. */
@@ -44,17 +47,21 @@ export interface ChildResult {
 
 const joinedMs = { perWait: 100, max: 30_000 };
 
-export function markOrphans({ store, draft }: QueueChange, brood: string, orphans: Orphans): void {
-  draft.put(store.keys.orphans + brood, JSON.stringify(orphans));
+export function markOrphans(
+  { store, draft }: QueueChange,
+  familyId: string,
+  orphans: Orphans,
+): void {
+  draft.put(store.keys.orphans + familyId, JSON.stringify(orphans));
   draft.put(store.keys.orphaned, "");
 }
 
 /** Marks the unfinished children of a job that has ended. Returns whether there are any. */
 export async function orphanChildren(change: QueueChange, parent: Departure): Promise<boolean> {
   const { store, draft } = change;
-  const brood = parent.record.brood!;
+  const familyId = parent.record.brood!;
   // Only the parent adds children, and the commit checks that its attempt is over.
-  const children = { prefix: store.keys.children(brood) };
+  const children = { prefix: store.keys.children(familyId) };
   const { count } = await store.read(children, { countOnly: true });
   if (count === 0) {
     draft.require({ key: children, count: 0 });
@@ -62,7 +69,7 @@ export async function orphanChildren(change: QueueChange, parent: Departure): Pr
   }
   const { state, parent: grandparent } = parent.record;
   const mayBeRetried = state === "failed" || (state !== "completed" && grandparent !== undefined);
-  markOrphans(change, brood, mayBeRetried ? { suspendFrom: "" } : true);
+  markOrphans(change, familyId, mayBeRetried ? { suspendFrom: "" } : true);
   return true;
 }
 
@@ -85,12 +92,12 @@ export async function reportToParent(
 ): Promise<void> {
   const change = family.ofParent;
   const { store, draft } = change;
-  const { id, brood, step } = children[0]!.record.parent!;
-  const prefix = store.keys.children(brood, step);
+  const { id, brood: familyId, step } = children[0]!.record.parent!;
+  const prefix = store.keys.children(familyId, step);
   const places = children.map(({ record }) => sortable(record.parent!.index));
   const [open, orphans, ...entries] = await Promise.all([
     store.read({ prefix }, { countOnly: true }),
-    change.value<Orphans>(store.keys.orphans + brood),
+    change.value<Orphans>(store.keys.orphans + familyId),
     ...places.map((place) => change.value<OpenChild>(prefix + place)),
   ]);
   const ended: Departure[] = [];
@@ -105,7 +112,12 @@ export async function reportToParent(
     } else {
       draft.delete(prefix + places[at]);
       if (orphans === true) continue;
-      const result: ChildResult = { id: child.id, brood, at: store.now(), ...endOf(child) };
+      const result: ChildResult = {
+        id: child.id,
+        brood: familyId,
+        at: store.now(),
+        ...endOf(child),
+      };
       draft.put(resultKey, JSON.stringify(result));
       ended.push(child);
     }
@@ -120,7 +132,7 @@ export async function reportToParent(
   const wait = parent?.record.waits?.find(({ kind, name }) => kind === "children" && name === step);
   if (wait === undefined) return;
   const haveCompleted = ended.every((child) => endOf(child).error === undefined);
-  if (wait.isJoined && haveCompleted && (await haveOthersWork(change, brood)))
+  if (wait.isJoined && haveCompleted && (await haveOthersWork(change, familyId)))
     await wakeLater(change, parent!);
   else change.promote(parent!);
 }
@@ -130,8 +142,8 @@ function wasCanceled({ record }: Departure): boolean {
 }
 
 /** Whether a parent has unfinished children apart from those that end in this transaction. */
-async function haveOthersWork({ store, draft }: QueueChange, brood: string): Promise<boolean> {
-  const span = { start: store.keys.children(brood), end: store.keys.endedChild(brood, "") };
+async function haveOthersWork({ store, draft }: QueueChange, familyId: string): Promise<boolean> {
+  const span = { start: store.keys.children(familyId), end: store.keys.endedChild(familyId, "") };
   const { count } = await store.read(span, { countOnly: true });
   const ending = [...draft.writes.keys()].filter((key) => key >= span.start && key < span.end);
   if (count > ending.length) draft.require({ key: span, count: { greater: ending.length } });

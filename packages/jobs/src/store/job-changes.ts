@@ -65,9 +65,9 @@ export class JobChanges implements CommitPart {
     const reports = new Map<string, { ofChildren: QueueChange; children: Departure[] }>();
     for (const change of this.#queues.values()) {
       for (const departure of change.departures) {
-        const { dedupe, brood, parent } = departure.record;
+        const { dedupe, brood: familyId, parent } = departure.record;
         if (dedupe !== undefined) await releaseDeduped(change, departure);
-        if (brood !== undefined && (await orphanChildren(change, departure)))
+        if (familyId !== undefined && (await orphanChildren(change, departure)))
           this.orphaning.add(change.store.name);
         if (parent === undefined) continue;
         const step = JSON.stringify([parent.queue, parent.brood, parent.step]);

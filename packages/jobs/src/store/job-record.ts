@@ -237,8 +237,8 @@ export function familyIdOf(record: JobRecord): string | undefined {
 }
 
 /** Whether the end of the job concerns other jobs. */
-export function isLinked({ dedupe, parent, brood }: JobRecord): boolean {
-  return (dedupe ?? parent ?? brood) !== undefined;
+export function isLinked({ dedupe, parent, brood: familyId }: JobRecord): boolean {
+  return (dedupe ?? parent ?? familyId) !== undefined;
 }
 
 const decoder = new TextDecoder();

@@ -28,8 +28,8 @@ export async function cancelOrphans(first: QueueStore, signal?: AbortSignal): Pr
     if (marker === undefined) continue;
     queues.add(name);
     try {
-      const brood = textOf(marker.key).slice(orphans.length);
-      for (const other of await cancelSome(store, brood, limit, signal)) queues.add(other);
+      const familyId = textOf(marker.key).slice(orphans.length);
+      for (const other of await cancelSome(store, familyId, limit, signal)) queues.add(other);
     } catch (error) {
       // The store may be configured for smaller transactions.
       if (!isEngineError(error, "INVALID_REQUEST") || limit === 1) throw error;
@@ -41,11 +41,11 @@ export async function cancelOrphans(first: QueueStore, signal?: AbortSignal): Pr
 /** Returns the queues that have more orphans as a result. */
 function cancelSome(
   store: QueueStore,
-  brood: string,
+  familyId: string,
   limit: number,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const [marker, prefix] = [store.keys.orphans + brood, store.keys.children(brood)];
+  const [marker, prefix] = [store.keys.orphans + familyId, store.keys.children(familyId)];
   return store.move(async (ofParent, tx) => {
     const { draft } = ofParent;
     const changes = store.changesIn(tx);

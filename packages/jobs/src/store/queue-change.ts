@@ -303,10 +303,13 @@ export class QueueChange {
     this.#enqueue(id, undoing, this.store.keys.prefix + claim.entry.from);
   }
 
-  #beginUndoing({ brood, parent }: JobRecord, isCanceled: true | undefined): Partial<JobRecord> {
+  #beginUndoing(
+    { brood: familyId, parent }: JobRecord,
+    isCanceled: true | undefined,
+  ): Partial<JobRecord> {
     // The children must not ship while their parent refunds.
-    if (brood !== undefined)
-      markOrphans(this, brood, isCanceled && parent === undefined ? true : { suspendFrom: "" });
+    if (familyId !== undefined)
+      markOrphans(this, familyId, isCanceled && parent === undefined ? true : { suspendFrom: "" });
     return { undo: { state: "running", isCanceled } };
   }
 
@@ -545,9 +548,9 @@ export class QueueChange {
   }
 
   /** Deletes the keys that only an `EXTENDED` job has. */
-  deleteSteps(id: string, { version, state, brood }: JobRecord): void {
+  deleteSteps(id: string, { version, state, brood: familyId }: JobRecord): void {
     if (version !== EXTENDED) return;
-    if (state === "failed" && brood !== undefined) markOrphans(this, brood, true);
+    if (state === "failed" && familyId !== undefined) markOrphans(this, familyId, true);
     this.draft.delete(this.store.keys.progress(id));
     this.draft.clear(this.store.keys.steps(id));
   }

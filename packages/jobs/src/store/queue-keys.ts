@@ -18,9 +18,9 @@
  *   step/ID/_{output,source}/… the job's output; see stored-output.ts
  *   step/ID/_running           the steps that are taking long; see worker/step-tracker.ts
  *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
- *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
- *   child/BROOD/~ID            a child whose journal outlasts it; see retained-journals.ts
- *   orphans/BROOD              children that are to be canceled
+ *   child/FAMILY/NAME/INDEX     a child that has not; see family.ts
+ *   child/FAMILY/~ID            a child whose journal outlasts it; see retained-journals.ts
+ *   orphans/FAMILY              children that are to be canceled
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  recent figures, and totals; see history/stored-history.ts
  *   use-reserve[/PERCENT]      never written; see `usingReserve`
@@ -180,14 +180,14 @@ export class QueueKeys {
     return `${this.steps(id)}result/${step === undefined ? "" : delimited(step)}`;
   }
 
-  /** The prefix of the unfinished children of a brood, or of those of one step. */
-  children(brood: string, step?: string): string {
-    return `${this.prefix}child/${brood}/${step === undefined ? "" : delimited(step)}`;
+  /** The prefix of the unfinished children of a parent, or of those of one step. */
+  children(familyId: string, step?: string): string {
+    return `${this.prefix}child/${familyId}/${step === undefined ? "" : delimited(step)}`;
   }
 
   /** A child that has ended, but whose journal is retained. It sorts after the unfinished ones. */
-  endedChild(brood: string, id: string): string {
-    return `${this.children(brood)}~${id}`;
+  endedChild(familyId: string, id: string): string {
+    return `${this.children(familyId)}~${id}`;
   }
 
   retained(id: string): string {

@@ -132,7 +132,7 @@ export async function readMessages(
 /** Reads the children of all steps of a job, or of one. */
 export async function readChildren(
   store: QueueReader,
-  { id, record: { brood, failedStep } }: StoredJob,
+  { id, record: { brood: familyId, failedStep } }: StoredJob,
   only?: string,
   read = forEach,
 ): Promise<Map<string, Children>> {
@@ -144,8 +144,8 @@ export async function readChildren(
     return { step, children: all.get(step)!, index: numberAt(key, key.lastIndexOf("/") + 1) };
   };
   // A child moves from the first range to the second, so this order misses none.
-  if (brood !== undefined) {
-    await read(store, spanOf(keys.children(brood, only)), (key, { value }) => {
+  if (familyId !== undefined) {
+    await read(store, spanOf(keys.children(familyId, only)), (key, { value }) => {
       const child = parse<OpenChild>(value);
       if (child.hasEnded) return;
       const { children, index } = placeOf(key);
@@ -155,7 +155,7 @@ export async function readChildren(
   await read(store, spanOf(keys.results(id, only)), (key, { value, modRevision: revision }) => {
     const { step, children, index } = placeOf(key);
     const result = parse<ChildResult>(value);
-    const isRetried = step === failedStep && result.brood !== brood;
+    const isRetried = step === failedStep && result.brood !== familyId;
     children.open.delete(index);
     children.ended.set(index, Object.assign(result, { revision, isRetried }));
   });

@@ -34,7 +34,7 @@ export function retryJob(how: {
   skipsRefused?: true;
 }): Repair {
   return async (change, job) => {
-    const { state, dedupe, brood, undo } = job.record;
+    const { state, dedupe, brood: familyId, undo } = job.record;
     if (state !== "failed") return false;
     if (undo?.state === "failed") {
       if (how.fromStep !== undefined) throw refuseOwing(job.id);
@@ -43,7 +43,8 @@ export function retryJob(how: {
       return true;
     }
     // An older worker would wait for suspended children forever.
-    if ((how.fromStep ?? brood) !== undefined) await refuseOlderWorkers(change.store, job, "retry");
+    if ((how.fromStep ?? familyId) !== undefined)
+      await refuseOlderWorkers(change.store, job, "retry");
     const rewind = await planRewind(change, job, how.fromStep);
     if (rewind instanceof Error) {
       if (how.skipsRefused) return false;

@@ -3,7 +3,7 @@
  * long as the parent, even if the child is removed (rule: identity-lasts).
  *
  * Two keys record this. The one in the journal keeps a removal from deleting it. The one in the
- * parent's brood lets `cancelOrphans` release it.
+ * parent's family lets `cancelOrphans` release it.
  */
 import type { TxnStep } from "@d-engine/client";
 import type { OpenChild } from "./family.js";
@@ -21,10 +21,10 @@ export interface Family {
 export async function retainJournal(family: Family, { id, record }: Departure): Promise<void> {
   const { ofParent, ofChildren } = family;
   const { store } = ofChildren;
-  const { state, parent, brood, failedStep } = record;
+  const { state, parent, brood: familyId, failedStep } = record;
   if (state === "completed") return;
   if ((await store.read(store.keys.journal(id), { countOnly: true })).count === 0) return;
-  const child: OpenChild = { queue: store.name, id, brood, failedStep, hasEnded: true };
+  const child: OpenChild = { queue: store.name, id, brood: familyId, failedStep, hasEnded: true };
   ofChildren.draft.put(store.keys.retained(id), "true");
   ofParent.draft.put(ofParent.store.keys.endedChild(parent!.brood, id), JSON.stringify(child));
 }
@@ -35,7 +35,7 @@ export async function isRetained(change: QueueChange, id: string): Promise<boole
 
 /** Returns the steps that remove a finished job, apart from its entry in the index. */
 export function removalOf(keys: QueueKeys, entry: Entry, isExtended: boolean): TxnStep[] {
-  const { id, brood, mayBeRetained } = entry;
+  const { id, brood: familyId, mayBeRetained } = entry;
   const steps: TxnStep[] = [
     { kind: "delete", keys: keys.job(id) },
     { kind: "delete", keys: keys.data(id) },
@@ -43,7 +43,8 @@ export function removalOf(keys: QueueKeys, entry: Entry, isExtended: boolean): T
   if (!isExtended) return steps;
   steps.push({ kind: "delete", keys: keys.progress(id) });
   const journal: TxnStep[] = [{ kind: "delete", keys: { prefix: keys.steps(id) } }];
-  if (brood !== undefined) journal.push({ kind: "put", key: keys.orphans + brood, value: "true" });
+  if (familyId !== undefined)
+    journal.push({ kind: "put", key: keys.orphans + familyId, value: "true" });
   if (!mayBeRetained) return [...steps, ...journal];
   return [...steps, { kind: "txn", if: [{ key: keys.retained(id), exists: true }], else: journal }];
 }

@@ -260,10 +260,10 @@ function forget(change: QueueChange, job: StoredJob, call: PastCall, isNamed: bo
   draft.clear(store.keys.results(job.id, call.name));
   if (call.children.open.size === 0) return;
   // The new children need these keys, so the old ones move to a family without a parent.
-  const [old, brood] = [store.keys.children(job.record.brood!, call.name), change.order()];
+  const [old, familyId] = [store.keys.children(job.record.brood!, call.name), change.order()];
   draft.require({ key: { prefix: old }, count: call.children.open.size });
   draft.clear(old);
   for (const [index, child] of call.children.open)
-    draft.put(store.keys.children(brood, call.name) + sortable(index), JSON.stringify(child));
-  markOrphans(change, brood, true);
+    draft.put(store.keys.children(familyId, call.name) + sortable(index), JSON.stringify(child));
+  markOrphans(change, familyId, true);
 }

@@ -95,6 +95,8 @@ export class Journal {
       throw refused(`the job has ${this.#stepsMax} steps, which is the limit; ${advice}`);
     }
     this.#counted.add(key);
+    if (this.loaded.guard !== undefined && !entries.has(key) && this.#isRenamed(key))
+      this.setGuard(undefined);
     this.unreached.delete(key);
     const hasFailed = this.#caught > 0 && kind === "step" && entries.has(this.#failureKey(name));
     call.key = hasFailed ? this.#failureKey(name) : key;
@@ -226,6 +228,12 @@ export class Journal {
     this.#notes.clear();
     this.#unsaved.clear();
     return writes;
+  }
+
+  /** Released programs name steps after the attempt, as in `check-2`. That is not another path. */
+  #isRenamed(key: string): boolean {
+    const pattern = (one: string) => one.replaceAll(/\d+/g, "0");
+    return [...this.unreached].some((other) => pattern(other) === pattern(key));
   }
 
   #note(key: string, value: unknown): void {
