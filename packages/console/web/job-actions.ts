@@ -106,7 +106,12 @@ export class JobActions {
       offersAll &&
         state === "failed" &&
         steps.length > 0 &&
-        this.#formButton(REWIND, id, () => askForSteps(id, steps)),
+        this.#formButton(REWIND, id, () =>
+          askForSteps(
+            id,
+            steps.filter(({ isUndo }) => !isUndo),
+          ),
+        ),
       ...actionsIn(job.state)
         .filter((action) => action !== RUN || hasTime)
         .map((action) =>

@@ -166,6 +166,21 @@ describe("a job with undo", () => {
   );
 
   it(
+    "waits for a slow step beside the one that has failed",
+    withQueue(async (bed) => {
+      const { log, step } = shop();
+      bed.work((job) =>
+        Promise.all([
+          step(job, "charge", () => bed.cluster.advance(45_000)),
+          job.step("ship", refuse),
+        ]),
+      );
+      await failed(bed, (await bed.jobs.add(null)).id);
+      expect(log).toEqual(["charge", "undo charge id"]);
+    }),
+  );
+
+  it(
     "is undone when it reaches stepsMax",
     withQueue(async (bed) => {
       const { log, step } = shop();

@@ -231,8 +231,8 @@ export const jobsMutations = [
     name: "crash-skips-on-failed",
     breaks: "onFailed commits with a final failure that a crash has caused",
     file: "packages/jobs/src/worker/maintenance.ts",
-    find: "isFinal && this.#setup.hasHook",
-    replace: "isFinal && !this.#setup.hasHook",
+    find: "failsJob && this.#setup.hasHook",
+    replace: "failsJob && !this.#setup.hasHook",
     tests: ["packages/jobs/test/failing.test.ts"],
   },
   {

@@ -195,12 +195,8 @@ export class Maintenance {
     // A worker of 0.3.0 can get such a job only from a group, and gives up as soon as it reads it.
     const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
     const isReported = !hasNotRun && !entry.isCanceled;
-    const isRecorded = !(
-      isReported &&
-      isFinal &&
-      isFinalFailure(outcome, job.record) &&
-      this.#setup.hasHook
-    );
+    const failsJob = isFinal && isFinalFailure(outcome, job.record);
+    const isRecorded = !(isReported && failsJob && this.#setup.hasHook);
     if (isRecorded) {
       if (entry.isExcused && isReported) change.excuse(job);
       else change.end(job, hasNotRun ? { kind: "released" } : outcome);

@@ -32,6 +32,7 @@ export class Story {
   beforeEffect: Delivery[] = [];
   /** The values on which an effect has depended. No run may see others. */
   readonly #decisions = new Map<string, string>();
+  #committed: string[] = [];
 
   constructor(
     readonly id: string,
@@ -47,7 +48,8 @@ export class Story {
   commit(got: readonly Delivery[]): void {
     const names = (all: readonly Delivery[]) =>
       all.filter(({ error }) => !error).map(({ name }) => name);
-    const [before, now] = [names(this.beforeEffect), names(got)];
+    const [before, now] = [this.#committed, names(got)];
+    this.#committed = now;
     const [old, common] = [
       before.filter((one) => now.includes(one)),
       now.filter((one) => before.includes(one)),

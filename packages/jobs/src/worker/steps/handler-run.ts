@@ -51,6 +51,8 @@ export interface RunSetup {
 
 /** A handler that has ended waits this long for its running steps, so that their results are stored. */
 const runningStepsMsMax = 30_000;
+/** An undo that overtook its step would find nothing to undo, so a job that has failed waits longer for those. */
+const undoableStepsMsMax = 600_000;
 /** Work beside other calls may have begun at any time. It is assumed to have taken at most this long. */
 const concurrentLagMsMax = 60_000;
 
@@ -104,6 +106,7 @@ export class HandlerRun {
   /** Whether the journal lacks any sign that the handler has continued after the last failure. */
   #followsFailure = false;
   #hasFreshFailure = false;
+  #hasReturned = false;
   #onTaken: (() => void) | undefined;
   #isAdvanceDue = false;
   #onIdle: (() => void) | undefined;
@@ -341,6 +344,7 @@ export class HandlerRun {
     if (this.#onTaken !== undefined) this.#acceptOffer();
     if (this.state !== "running") return this.pauser.onContinued();
     const isPrompt = this.#isReacting;
+    this.#hasReturned = "value" in outcome;
     const why = "error" in outcome ? outcome : { value: "the handler returns before it" };
     this.conclude("ended", () => this.undoing?.undoAll(why) ?? reviewEnd(this, outcome, isPrompt));
   }
@@ -366,6 +370,10 @@ export class HandlerRun {
     this.pauser.onActivity();
     this.#scheduler.stop();
     for (const call of this.open) if (!this.busy.has(call)) this.#unwind(call);
+  }
+
+  get #mayUndoRunningStep(): boolean {
+    return !this.#hasReturned && [...this.busy].some(({ options }) => options?.undo);
   }
 
   #hasAttempts({ options }: Call): boolean {
@@ -533,7 +541,11 @@ export class HandlerRun {
         const idle = new Promise<void>((resolve) => {
           this.#onIdle = resolve;
         });
-        await settlesWithin(port.clock, idle, runningStepsMsMax);
+        await settlesWithin(
+          port.clock,
+          idle,
+          this.#mayUndoRunningStep ? undoableStepsMsMax : runningStepsMsMax,
+        );
       }
       if (this.journal === undefined) await this.#load();
       const decided = decide();

@@ -59,7 +59,8 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
       // The step has not failed by itself if the attempt is over.
       if (run.port.signal.aborted || run.port.isOver) throw error;
       // The work is done but its result is invalid. The handler must not take that for a failure.
-      if (hasReturned && call.entry.order === undefined && attempts !== undefined) {
+      // Released programs catch that for a step without options, and continue.
+      if (hasReturned && call.entry.order === undefined && (attempts ?? step.options?.undo)) {
         run.port.observe({ kind: "blamed", name: call.name });
         return run.fail(error);
       }
