@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PermanentFailure, queue } from "@d-engine/jobs";
 import { expect, it, onTestFinished } from "vitest";
-import { checkHealth, SharedEngine } from "../src/index.js";
+import { checkHealth } from "../src/check-health.js";
+import { SharedEngine } from "../src/index.js";
 import { command } from "./backup-tools.js";
 
 it("shows an operator the failed undo of a job that was canceled in bulk, and continues it", async () => {
@@ -28,7 +29,7 @@ it("shows an operator the failed undo of a job that was canceled in bulk, and co
   expect(await errors()).toMatchObject([
     { name: "orders", message: expect.stringContaining("1 job has failed to undo") },
   ]);
-  const shown = await run("get", "orders", "a");
+  const shown = await run("show", "orders", "a");
   expect(shown).toMatch(/undoing +failed; undo charge has failed 1 time: .*bank is down/);
   expect(shown.trimEnd().split("\n").at(-1)).toMatch(/step +undo charge +failed/);
 

@@ -353,7 +353,7 @@ describe("a handler file", () => {
 });
 
 it("gives a handler file its listed classes, its earned attempts, and a timeout for a busy step", async () => {
-  const { jobs, onError } = await testQueue();
+  const jobs = queue((await testEngine()).client, "q");
   const file = fileWith(`
     class Declined extends Error {}
     export const errors = [Declined];
@@ -366,7 +366,7 @@ it("gives a handler file its listed classes, its earned attempts, and a timeout 
       const busy = await causeOf("busy", () => { for (;;); });
       return [limit, card instanceof Declined, busy.code];
     };`);
-  jobs.work(file, { onError });
+  jobs.work(file, { onError: () => undefined });
   const { id } = await jobs.add(null, { attempts: 3, backoff: { fixedMs: 0 } });
   expect(await jobs.result(id)).toEqual([4, true, "WAIT_TIMEOUT"]);
   expect(() => jobs.work(file, { errors: [] })).toThrow("a file exports its errors");
