@@ -350,9 +350,10 @@ describe("a step's function", () => {
       });
       expectTypeOf(lossy).toEqualTypeOf<{ at: string; all: null[] }>();
       const page = (limit = 10) => limit;
-      return [await job.step("a", page), typeof lossy.at, lossy.all[0] === null];
+      const attempt = await job.step("rest", (...given) => given[0].attempt);
+      return [await job.step("a", page), attempt, typeof lossy.at, lossy.all[0] === null];
     });
-    expect(await jobs.result((await jobs.add(null)).id)).toEqual([10, "string", true]);
+    expect(await jobs.result((await jobs.add(null)).id)).toEqual([10, 1, "string", true]);
   });
 });
 

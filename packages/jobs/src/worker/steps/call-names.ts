@@ -7,10 +7,11 @@ import { type Call, refused } from "./call.js";
  */
 export class CallNames {
   readonly #entries: ReadonlyMap<string, JournalEntry>;
-  /** The names with their numbers that calls hold, and the given names of the calls that are open. */
+  /** The names with their numbers that calls hold. */
   readonly #taken = new Set<string>();
-  readonly #open = new Set<string>();
-  /** The number that the last finished call with each given name had. Steps keep their own. */
+  /** By given name. V8 would reallocate a set each time that it became empty. */
+  readonly #isOpen = new Map<string, boolean>();
+  /** The number that the last finished call with each repeated name had. Steps keep their own. */
   readonly #uses = new Map<string, number>();
 
   constructor(entries: ReadonlyMap<string, JournalEntry>) {
@@ -20,7 +21,7 @@ export class CallNames {
   /** @throws EngineError `INVALID_REQUEST` if a replay could give the call another name */
   take(call: Call, open: ReadonlySet<Call>): void {
     const { givenName, kind, entry, outer } = call;
-    if (this.#open.has(givenName))
+    if (this.#isOpen.get(givenName))
       throw usedTwice(call, "by two open calls; give calls that run side by side their own names");
     let use = ((outer === undefined ? this.#uses : outer.uses)?.get(givenName) ?? 0) + 1;
     while (!this.#isFree(call, numbered(givenName, use))) use += 1;
@@ -32,17 +33,17 @@ export class CallNames {
     call.name = numbered(givenName, use);
     call.use = use;
     this.#taken.add(call.name);
-    this.#open.add(givenName);
+    this.#isOpen.set(givenName, true);
   }
 
   /** Called when the handler gets a call's outcome. */
   release({ givenName, name, use, entry, outer }: Call): void {
-    this.#open.delete(givenName);
+    this.#isOpen.set(givenName, false);
     // A step without `attempts` that has failed keeps its name, and with that its idempotency key.
     const isFinished = entry.kind !== "failure" && entry.order !== undefined;
     // An outer step that is tried again must find the calls of its last attempt.
     if (!isFinished || outer !== undefined) this.#taken.delete(name);
-    if (!isFinished) return;
+    if (!isFinished || (use === 1 && outer === undefined)) return;
     if (outer === undefined) return void this.#uses.set(givenName, use);
     outer.uses ??= new Map();
     outer.uses.set(givenName, use);

@@ -23,6 +23,8 @@ export interface Performed {
 
 /** Matches the source of a function whose first parameter has a default other than `{}`. */
 const firstHasDefault = /^[^(]*\(\s*[\w$]+\s*=\s*(?!\{\s*\})\S/;
+/** Matches the source of an arrow function without parameters, which cannot see an argument. */
+const takesNothing = /^(?:async\s*)?\(\)\s*=>/;
 const noWrites: readonly Write[] = [];
 
 /** Calls the step's function once. */
@@ -96,8 +98,8 @@ function withinTimeout(
 ): Promise<unknown> {
   const { call } = attempt;
   const { port } = run;
-  const own = new LazySignal();
-  const context = hasDefaultArgument(step) ? undefined! : new LazyStepContext(run, attempt, own);
+  const own = takesContext(step) ? new LazySignal() : undefined;
+  const context = own ? new LazyStepContext(run, attempt, own) : undefined!;
   call.signal = own;
   run.isStale = true;
   const working = run.working.run(attempt, step.work, context);
@@ -106,7 +108,7 @@ function withinTimeout(
     const timer = port.clock.setTimer(timeoutMs, () => {
       const error = stepTimeout(call.name, timeoutMs);
       attempt.isOver = true;
-      own.abort(() => error);
+      own?.abort(() => error);
       port.observe({ kind: "timedOut", name: call.name });
       // A retry or a refund must not overtake a request that is still on its way.
       const stopped = Promise.allSettled([working]);
@@ -122,6 +124,8 @@ function withinTimeout(
 }
 
 /** 0.4.0 passed no argument, so a function like `(limit = 10) => …` must still get its default. */
-function hasDefaultArgument({ work }: StepArguments): boolean {
-  return work.length === 0 && firstHasDefault.test(Function.prototype.toString.call(work));
+function takesContext({ work }: StepArguments): boolean {
+  if (work.length > 0) return true;
+  const source = Function.prototype.toString.call(work);
+  return !takesNothing.test(source) && !firstHasDefault.test(source);
 }

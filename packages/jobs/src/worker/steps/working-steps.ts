@@ -24,37 +24,42 @@ export interface StepAttempt {
 /** The steps of a run whose functions are running. Each has a scope, in which its own calls find it. */
 export class WorkingSteps {
   readonly #task: Task;
-  readonly #attempts = new Map<Scope, StepAttempt>();
+  readonly #working: { readonly scope: Scope; readonly attempt: StepAttempt }[] = [];
 
   constructor(task: Task) {
     this.#task = task;
   }
 
   get count(): number {
-    return this.#attempts.size;
+    return this.#working.length;
   }
 
   async run<Context>(attempt: StepAttempt, work: (context: Context) => unknown, context: Context) {
     const scope = openScope("a step", this.#task);
-    this.#attempts.set(scope, attempt);
+    const entry = { scope, attempt };
+    this.#working.push(entry);
     try {
       return await runInScope(scope, work, context);
     } finally {
-      this.#attempts.delete(scope);
+      if (this.#working.at(-1) === entry) this.#working.pop();
+      else this.#working.splice(this.#working.indexOf(entry), 1);
       closeScope(scope);
     }
   }
 
   /** Returns the innermost step that the current code runs in. */
   current(scopes?: readonly Scope[]): StepAttempt | undefined {
-    if (this.#attempts.size === 0) return undefined;
-    const scope = (scopes ?? this.#task.enclosures()).find((one) => this.#attempts.has(one));
-    return scope && this.#attempts.get(scope);
+    if (this.#working.length === 0) return undefined;
+    for (const scope of scopes ?? this.#task.enclosures()) {
+      const entry = this.#working.find((one) => one.scope === scope);
+      if (entry !== undefined) return entry.attempt;
+    }
+    return undefined;
   }
 
   /** Returns the attempts that are not waiting for a step inside them. */
   innermost(): StepAttempt[] {
-    const all = [...this.#attempts.values()];
+    const all = this.#working.map(({ attempt }) => attempt);
     const outer = new Set(all.map(({ call }) => call.entry.within));
     return all.filter(({ call }) => !outer.has(call.name));
   }
