@@ -16,11 +16,12 @@ export interface JobAttempt<Data> {
 /** A job of a batch. It is a `Job` without steps. */
 export interface BatchJob<Data> extends JobAttempt<Data> {
   /**
-   * A UUID to pass to other services, so that they ignore a repeated request. It is the same in all
-   * attempts. Unlike `id`, it changes when `dedupe` replaces the job's data, or an id is used again.
+   * A UUID that is the same in all attempts of the job. Pass it to other services, so that they ignore a
+   * repeated request. Unlike `id`, it changes when `dedupe` replaces the job's data, or an id is used again.
    *
    * @example
-   * await send(job.data, { idempotencyKey: job.idempotencyKey });
+   * const headers = { "Idempotency-Key": job.idempotencyKey };
+   * await fetch("https://example.com/mails", { method: "POST", headers, body: JSON.stringify(job.data) });
    */
   readonly idempotencyKey: string;
   /**
