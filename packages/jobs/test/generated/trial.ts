@@ -118,8 +118,11 @@ export class Trial {
       if (retries > 100)
         return void story.problems.push(`no end: it keeps failing with ${message}`);
       await this.cluster.advance(random.pick([0, 30, 500]));
+      // After an error outside of steps, a step that a deploy has added looks like another path.
+      const isGuarded =
+        /failed outside of steps/.test(message) && /audit/.test(JSON.stringify(data));
       try {
-        await this.#persist(() => jobs.retry(id));
+        await this.#persist(() => jobs.retry(id, isGuarded ? { fromStep: [] } : {}));
       } catch (error) {
         if (!isEngineError(error, "INVALID_REQUEST")) throw error;
         return;

@@ -60,7 +60,10 @@ export class ReplayOrder {
   next(): Call | undefined {
     const { queue, missing } = this;
     const call = missing.size === 0 ? queue[0] : queue.find((one) => this.patienceFor(one) === 0);
-    return call?.outcome === undefined ? undefined : call;
+    if (call?.outcome === undefined) return undefined;
+    if (call.entry.isInserted || call.entry.within) return call;
+    // Delivering it would end the wait for the missing calls, so the outcomes ahead of it need not wait either.
+    return queue[0]!.outcome === undefined ? undefined : queue[0];
   }
 
   onDelivered({ entry }: Call): void {
