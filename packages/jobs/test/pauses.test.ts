@@ -145,6 +145,37 @@ describe("a wait where the job cannot pause", () => {
     }),
   );
 
+  it.each(["another step fails", "a deadline wins", "the job is canceled"])(
+    "gives a permit back if %s during a step's backoff",
+    (how) =>
+      withQueue(async (bed) => {
+        let permits = 1;
+        const down = () => Promise.reject(new Error("503"));
+        bed.work((job) => {
+          const pooled = async () => {
+            permits -= 1;
+            try {
+              await job.step("call", down, { attempts: 3, backoff: { fixedMs: 4_000 } });
+            } finally {
+              permits += 1;
+            }
+          };
+          if (how === "a deadline wins") return Promise.race([pooled(), job.sleep("late", 500)]);
+          if (how === "the job is canceled") return pooled();
+          const other = job.step("other", () => bed.cluster.advance(500).then(down));
+          // Nothing handles the rejection of this function, which must not end the process.
+          void pooled();
+          return other;
+        });
+        const { id } = await bed.jobs.add(null, { attempts: 1 });
+        await bed.cluster.advance(300);
+        expect(permits).toBe(0);
+        if (how === "the job is canceled") await bed.jobs.cancel(id);
+        await bed.cluster.advance(6_000);
+        expect(permits).toBe(1);
+      })(),
+  );
+
   it(
     "warns if a replay makes no call for long",
     withWarnings(async (bed, warnings) => {

@@ -11,6 +11,7 @@ import type { Emitter } from "./emitter.js";
 import { Journal } from "./journal.js";
 import { OpenWaits, type Wait } from "./open-waits.js";
 import { Pauser } from "./pauser.js";
+import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.js";
 import { Refusals } from "./refusals.js";
 import { ReplayCheck } from "./replay-check.js";
 import { ReplayOrder } from "./replay-order.js";
@@ -198,7 +199,7 @@ export class HandlerRun {
         call.isEnclosed ||
         (this.undoing?.refusesSteps && kind === "step");
       if (isRefused && this.#refusals.count(call))
-        call.promise.fail(overError(this.port.attempt.id));
+        call.promise.fail(quietly(overError(this.port.attempt.id)));
     }
     return call.promise as Promise<unknown> as Promise<never>;
   }
@@ -472,10 +473,15 @@ export class HandlerRun {
     this.advanceSoon();
   }
 
-  /** Rejects a call that will get no outcome, if a lock or transaction would otherwise never end. */
+  /**
+   * Rejects a call that will get no outcome, if a lock or transaction would otherwise never end. So it does for a
+   * step that the handler's end has left in its backoff, which may hold a permit of the program's own pool.
+   */
   #unwind(call: Call): void {
     if (this.state === "ended" && call.outcome !== undefined) return;
-    if (call.isEnclosed || this.task.isHolding) this.#refuse(call, overError(this.port.attempt.id));
+    const isLeft = this.state === "ended" && call.kind === "step" && CAN_REJECT_QUIETLY;
+    if (isLeft || call.isEnclosed || this.task.isHolding)
+      this.#refuse(call, quietly(overError(this.port.attempt.id)));
   }
 
   /** Rejects a call, unless the handler only catches the error and calls again. Then the run ends with it. */

@@ -15,6 +15,7 @@ import { Call, type Ended, overError } from "./call.js";
 import { findInBackground } from "./cancellation.js";
 import type { HandlerRun } from "./handler-run.js";
 import { inSequence, perform } from "./perform-step.js";
+import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.js";
 import { idempotencyKeyOf } from "./step-context.js";
 import { replayError } from "./stored-error.js";
 
@@ -131,9 +132,10 @@ export class Undoing {
     const { open, port } = this.#run;
     this.refusesSteps = true;
     if (![...open].some(({ kind }) => kind === "step")) return;
-    const spared = new Set(await findInBackground(this.#run));
+    const spared = new Set(CAN_REJECT_QUIETLY ? [] : await findInBackground(this.#run));
     for (const call of open)
-      if (call.kind === "step" && !spared.has(call)) call.promise.fail(overError(port.attempt.id));
+      if (call.kind === "step" && !spared.has(call))
+        call.promise.fail(quietly(overError(port.attempt.id)));
   }
 
   async #undo(
