@@ -58,7 +58,8 @@ export const ADVICE: Readonly<Record<string, string>> = {
     "above 80 % of the limit: [delete keys or add space](troubleshooting.md#the-store-is-full)",
   store_full: "1: delete keys or add space",
   job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add space",
-  job_reserve_writes_total: "rising: jobs with large results wait for space; delete keys or add space",
+  job_reserve_writes_total:
+    "rising: jobs with large results wait for space; delete keys or add space",
   leases: "unbounded growth: clients that do not share leases",
   expiry_waits_total: "rising fast: many keys expire at once; spread their deadlines",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
