@@ -26,6 +26,7 @@ const nonAscii = /[\u0080-\uffff]/;
 /** The tag of `Command.exchange`. */
 export const exchangeTag = 0x62;
 const waitTag = 0x08;
+const commandTag = varint(kvCommandTag);
 
 /**
  * Encodes a whole `WriteCommand`, as a string of one character per byte. The exchange's own strings are
@@ -34,7 +35,7 @@ const waitTag = 0x08;
 export function encodeExchangeWrite(exchange: ExchangeCommand<string>): string {
   isText = true;
   const command = delimited(exchangeTag, fieldsOf(exchange));
-  return varint(kvCommandTag) + varint(command.length) + command;
+  return commandTag + varint(command.length) + command;
 }
 
 /** Whether an encoded `WriteCommand` is an exchange that the leader may hold. Decodes nothing else. */
@@ -81,7 +82,7 @@ function changeOf({
     let write = text(0x0a, key);
     if (value !== undefined)
       write += delimited(0x12, typeof value === "string" ? bytesOf(value) : keyToString(value));
-    fields += delimited(0x12, write + number(0x18, ttlMs));
+    fields += delimited(0x12, ttlMs === 0 ? write : write + number(0x18, ttlMs));
   }
   return hasRevision ? fields + number(0x18, 1) : fields;
 }

@@ -45,7 +45,7 @@ export class Batches<Data> implements Handlers<Data> {
   }
 
   run(attempt: AttemptPort<Data>): Promise<unknown> {
-    if (attempt.terms.undoFailures !== undefined)
+    if (attempt.isUndoing)
       throw new PermanentFailure(
         "the job has steps to undo, which workInBatches cannot do; use work",
       );

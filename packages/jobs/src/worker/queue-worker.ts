@@ -497,7 +497,7 @@ export class QueueWorker<Data> implements Worker {
     if (job.claim.isSuspect) this.#suspects.onEnded(job);
     const outcome = job.outcome!;
     if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.unconfirmedMs);
-    else this.#host.journals.forget(job.claim.job.id);
+    else if (job.isResumed) this.#host.journals.forget(job.claim.job.id);
     if (ending === "recorded" && outcome.kind !== "released") {
       const startedAt = Math.max(job.claim.job.claim.entry.startedAt, job.claim.since ?? 0);
       const endedAt = at ?? this.#store.now();

@@ -12,7 +12,6 @@ import {
 } from "../api/job-errors.js";
 import type { JobContexts } from "../api/trace-context.js";
 import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
-import { failuresInARow } from "../store/attempts.js";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -88,6 +87,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   readonly settings: StepSettings;
   output: OutputWriter | undefined;
   span: JobSpan | undefined;
+  readonly isResumed: boolean;
+  readonly isUndoing: boolean;
   #isCanceling = false;
   #isBackingOff = false;
   /** Whether the attempt itself must remove its job. */
@@ -108,6 +109,9 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.claim = claim;
     this.#host = host;
     this.settings = host.settings;
+    const { record } = claim.job;
+    this.isResumed = record.version === EXTENDED && record.startedAt !== undefined;
+    this.isUndoing = record.undo !== undefined && isUndoing(record);
   }
 
   get attempt(): JobAttempt<Data> {
@@ -142,8 +146,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     const incarnation = record.parent
       ? ""
       : `${record.addedAt} ${record.nonce ?? record.dedupe?.order ?? ""}`;
-    const isResumed = record.version === EXTENDED && record.startedAt !== undefined;
-    const undoFailures = isUndoing(record) ? failuresInARow(record) : undefined;
+    const undoFailures = record.undo?.failures ?? 0;
     const stepsMax = this.#host.stepsMax();
     return {
       backoff,
@@ -152,7 +155,6 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       isRechecked,
       earlyPause,
       incarnation,
-      isResumed,
       stepsMax,
       undoFailures,
     };
@@ -196,7 +198,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     const outcome = this.outcome!;
     const { record } = this.claim.job;
     if (this.writes.length > 0 || record.group !== undefined || isLinked(record)) return false;
-    if (record.hasMail || isUndoing(record)) return false;
+    if (record.hasMail || this.isUndoing) return false;
     if (this.#steps?.knowsRecord === false || this.#progress?.unsaved !== undefined) return false;
     if (outcome.kind === "completed") return (outcome.result?.length ?? 0) <= batchedResultMax;
     if (outcome.kind === "canceled") return false;
@@ -212,10 +214,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
         if (!(await handlers.reserve(this))) this.skip();
         if (this.outcome !== undefined) return;
       }
-      this.#startTimer();
+      if (this.claim.job.record.timeoutMs !== undefined) this.#startTimer();
       const result = await handlers.run(this);
       if (this.outcome !== undefined) return;
-      if (isUndoing(this.claim.job.record)) this.#end({ kind: "undone" });
+      if (this.isUndoing) this.#end({ kind: "undone" });
       else this.#end({ kind: "completed", result: this.#jsonOf(result) });
     } catch (error) {
       this.#fail(error);
@@ -364,7 +366,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #onStepStarted(step: Activity & { readonly kind: "started" }): void {
     // Each undo gets the whole time, since the job has no other limit that it could plan for.
-    if (this.#isBackingOff || isUndoing(this.claim.job.record)) this.#startTimer();
+    if (this.#isBackingOff || this.isUndoing) this.#startTimer();
     const needsSpan = this.span !== undefined && !step.isTraced && isTracing();
     const span = needsSpan
       ? this.inContext(() => startStepSpan(this.queue, this.claim.job.id, step))
@@ -429,7 +431,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #failureOf(thrown: unknown): Outcome {
     const { store, reports } = this.#host;
     const { record } = this.claim.job;
-    if (isCancellation(thrown) && !isUndoing(record)) return { kind: "canceled" };
+    if (isCancellation(thrown) && !this.isUndoing) return { kind: "canceled" };
     if (isRetryLater(thrown)) {
       const runAt = store.now() + Math.ceil(thrown.delayMs);
       return { kind: "postponed", runAt, pausesQueue: thrown.pauseQueue };
@@ -443,7 +445,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       failedStepSince: since,
     } as const;
     if (usesLastAttempt(failure, record)) return failure;
-    if (isUndoing(record)) return { ...failure, delayMs: this.#tracker?.blamed?.delayMs };
+    if (this.isUndoing) return { ...failure, delayMs: this.#tracker?.blamed?.delayMs };
     return { ...failure, delayMs: reports.backoffMs(thrown, this.attempt) };
   }
 
@@ -467,7 +469,7 @@ export function attemptOf<Data>({ id, record }: ClaimedJob, data: Data): JobAtte
   // The replay for an undoing must take the path of the attempt that has ended the job.
   const attempt = Math.min(
     attemptsMax,
-    isUndoing(record) && !record.undo!.isCanceled ? attempts : attempts + 1,
+    record.undo && isUndoing(record) && !record.undo.isCanceled ? attempts : attempts + 1,
   );
   return { id, data, group, attempt, attemptsMax };
 }

@@ -69,6 +69,8 @@ export interface AttemptStart {
   readonly queue: string;
   readonly trace: TraceCarrier | undefined;
   readonly settings: StepSettings;
+  readonly isResumed: boolean;
+  readonly isUndoing: boolean;
   readonly terms: RunTerms;
   readonly notices: Notices;
 }

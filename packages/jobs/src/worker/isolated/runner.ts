@@ -85,13 +85,24 @@ export class Runner {
 
   /** Runs the handler. Until `release`, an abort of the attempt's signal ends the runner. */
   async run(port: AttemptPort): Promise<HandlerEnd> {
-    const { attempt, token, queue, signal, settings, terms, notices } = port;
+    const { attempt, token, queue, signal, settings, terms, notices, isResumed, isUndoing } = port;
     signal.throwIfAborted();
     this.#port = port;
     signal.addEventListener("abort", this.#onAbort);
     port.onNotice = () => this.#peer.notify("notice", port.notices);
     const [number, trace] = [++this.#attempts, port.inContext(currentTrace)];
-    const start = { number, attempt, token, queue, trace, settings, terms, notices };
+    const start = {
+      number,
+      attempt,
+      token,
+      queue,
+      trace,
+      settings,
+      terms,
+      notices,
+      isResumed,
+      isUndoing,
+    };
     try {
       // Without `await`, this catches only the failure to send.
       return this.#peer.call("run", start);

@@ -25,6 +25,10 @@ export interface AttemptPort<Data = unknown> {
   readonly isOver: boolean;
   readonly steps: StepStore;
   readonly settings: StepSettings;
+  /** Whether the job has paused, or has failed with steps stored. */
+  readonly isResumed: boolean;
+  /** Whether the attempt is to undo the steps of the job. */
+  readonly isUndoing: boolean;
   readonly terms: RunTerms;
   readonly notices: Notices;
   /** Called when `notices` has changed. */
@@ -110,11 +114,9 @@ export interface RunTerms
   extends Pick<JobRecord, "backoff" | "timeoutMs" | "wokenAt" | "isRechecked" | "earlyPause"> {
   /** Differs between the jobs that have had the same id. */
   readonly incarnation: string;
-  /** Whether the job has paused, or has failed with steps stored. */
-  readonly isResumed: boolean;
   readonly stepsMax: number;
-  /** Set if the attempt is to undo the job's steps: the number of attempts that have failed in a row. */
-  readonly undoFailures: number | undefined;
+  /** The number of attempts that the current undo has used. */
+  readonly undoFailures: number;
 }
 
 /** The facts that may change while a handler runs. */

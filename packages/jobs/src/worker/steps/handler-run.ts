@@ -119,7 +119,7 @@ export class HandlerRun {
     this.task = setup.task;
     this.working = new WorkingSteps(setup.task);
     this.memory = setup.memory ?? { originals: new Map(), needsOriginal: new Set() };
-    const isChecked = port.settings.checkReplay && port.terms.undoFailures === undefined;
+    const isChecked = port.settings.checkReplay && !port.isUndoing;
     this.check = isChecked ? new ReplayCheck(this.memory.check) : undefined;
     this.pauser = new Pauser(port, this.memory.hasOtherWork === true, () => this.advanceSoon());
     this.#isReacting = setup.isStarting;
@@ -425,7 +425,7 @@ export class HandlerRun {
       const isStrict = this.check !== undefined;
       this.journal = new Journal(loaded, steps, terms.stepsMax);
       this.order = new ReplayOrder(loaded.entries, { isStrict, timeoutMs: terms.timeoutMs });
-      if (terms.undoFailures !== undefined) this.undoing = new Undoing(this);
+      if (this.port.isUndoing) this.undoing = new Undoing(this);
       this.#onNotice();
     });
     return this.#loading;

@@ -77,10 +77,9 @@ class Invocation<Data> implements RunSetup {
 
   start(): void {
     const { port, task } = this;
-    const { isResumed, undoFailures } = port.terms;
-    if (port.settings.checkReplay || undoFailures !== undefined) this.#run = new HandlerRun(this);
+    if (port.settings.checkReplay || port.isUndoing) this.#run = new HandlerRun(this);
     // A pool whose permits have stayed with abandoned handlers would stop the queue without a trace.
-    if (isResumed)
+    if (port.isResumed)
       this.#silence = port.clock.setTimer(silentMsMax, () => port.warn(silenceWarning));
     const work = (this.#handler as (job: Job<Data>) => unknown).bind(undefined, jobOf(this));
     port

@@ -112,7 +112,7 @@ export class Undoing {
     for (const [at, [name, undo]] of this.#owed.entries()) {
       if (port.notices.isClosing && at > 0) return void port.park(handBack([]));
       const options = this.#options.get(name);
-      const failures = at === 0 ? port.terms.undoFailures! : 0;
+      const failures = at === 0 ? port.terms.undoFailures : 0;
       try {
         port.throwIfAborted();
         if (typeof options?.undo !== "function") throw this.#whyMissing(name, end);

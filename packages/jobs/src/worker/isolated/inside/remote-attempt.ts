@@ -47,6 +47,8 @@ export class RemoteAttempt implements AttemptPort {
   readonly clock: Clock;
   readonly steps: StepStore;
   readonly settings: StepSettings;
+  readonly isResumed: boolean;
+  readonly isUndoing: boolean;
   readonly terms: RunTerms;
   readonly inContext: AttemptPort["inContext"];
   notices: Notices;
@@ -67,6 +69,8 @@ export class RemoteAttempt implements AttemptPort {
     this.token = start.token;
     this.queue = start.queue;
     this.settings = start.settings;
+    this.isResumed = start.isResumed;
+    this.isUndoing = start.isUndoing;
     this.terms = start.terms;
     this.notices = start.notices;
     this.inContext = (run) => contexts(start.trace, run);
