@@ -245,6 +245,25 @@ describe("a job with undo", () => {
   );
 
   it(
+    "undoes a branch that got further in its last attempt than the failure of another had let it before",
+    withQueue(async (bed) => {
+      const { log, step } = shop();
+      const handler = (job: Job<unknown>) =>
+        Promise.all([
+          step(job, "flight", () => (job.attempt === 1 ? fail() : forever())),
+          step(job, "hotel", () => bed.cluster.advance(50)).then(() => step(job, "car", forever)),
+        ]);
+      const dying = bed.work(handler, { ttlMs: 1_000 });
+      const { id } = await bed.jobs.add(null, { attempts: 2, timeoutMs: 900, ...quickly });
+      await bed.cluster.advance(400);
+      await dying.client.close();
+      bed.work(handler);
+      expect((await failed(bed, id)).undo?.state).toBe("done");
+      expect(log.slice(-4)).toEqual(["car", "undo undefined", "undo hotel id", "undo undefined"]);
+    }),
+  );
+
+  it(
     "hands the rest of its undoing to the next worker at a deploy",
     withQueue(async (bed) => {
       const { log, step } = shop();

@@ -347,6 +347,7 @@ export class HandlerRun {
     const isPrompt = this.#isReacting;
     this.#hasReturned = "value" in outcome;
     const why = "error" in outcome ? outcome : { value: "the handler returns before it" };
+    if (this.undoing?.outlasts(why)) return this.advanceSoon();
     this.conclude("ended", () => this.undoing?.undoAll(why) ?? reviewEnd(this, outcome, isPrompt));
   }
 

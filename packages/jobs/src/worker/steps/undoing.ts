@@ -40,6 +40,8 @@ export class Undoing {
   readonly #unreached: Set<string>;
   readonly #options = new Map<string, StepOptions<unknown> | undefined>();
   #patience: Timer | undefined;
+  /** How the handler has ended, if the replay has continued for the sake of its branches. */
+  #end: Ended | undefined;
   #skipped = 0;
 
   constructor(run: HandlerRun) {
@@ -64,23 +66,38 @@ export class Undoing {
     return false;
   }
 
+  /**
+   * Called at the handler's end. Returns whether the replay continues. `Promise.all` rejects at the first
+   * failure, but in some attempt its other branches may have got further, and declared more undos.
+   */
+  outlasts(end: Ended): boolean {
+    const { entries, undos } = this.#run.journal.loaded;
+    if ([...entries.values(), ...undos.values()].some((one) => one.isConcurrent)) this.#end = end;
+    return this.#end !== undefined;
+  }
+
   /** Called when the replay has no outcome left to deliver. The handler may still be busy with other work. */
   onIdle(): void {
     const run = this.#run;
     const hasAll = this.#unreached.size === 0;
     if (run.busy.size > 0) return;
-    if (hasAll && run.order.missing.size === 0)
-      return run.conclude("abandoned", () => this.undoAll(undefined));
+    if (hasAll && run.order.missing.size === 0) return this.#conclude(undefined);
     const stuck = [...run.open].find(({ promise }) => promise.isAwaited && !promise.hasLost);
-    if ((stuck === undefined && !hasAll) || this.#patience !== undefined) return;
+    if (((stuck ?? this.#end) === undefined && !hasAll) || this.#patience !== undefined) return;
     const lags = [...run.journal.loaded.entries.values(), ...this.#owed.map(([, undo]) => undo)];
     const lagMs = lags.reduce((most, one) => Math.max(most, one.lagMs ?? 0), 0);
-    const waitMs = lagMs === 0 ? patienceMs.usual : patienceMs.afterOtherWork + 2 * lagMs;
+    const extraMs = lagMs === 0 ? patienceMs.usual : patienceMs.afterOtherWork;
+    // The job's timeout must not end every attempt during this wait.
+    const waitMs = 2 * lagMs + Math.min(extraMs, (run.port.terms.timeoutMs ?? 4 * extraMs) / 4);
     const why = `the handler stops before it at ${JSON.stringify(stuck?.name)}, which has no stored outcome`;
     this.#patience = run.port.clock.setTimer(waitMs, () => {
       this.#patience = undefined;
-      if (!this.#skipInserted()) run.conclude("abandoned", () => this.undoAll({ value: why }));
+      if (!this.#skipInserted()) this.#conclude({ value: why });
     });
+  }
+
+  #conclude(why: Ended | undefined): void {
+    this.#run.conclude(this.#end ? "ended" : "abandoned", () => this.undoAll(this.#end ?? why));
   }
 
   /**
@@ -93,7 +110,8 @@ export class Undoing {
     const isPaused = [...run.journal.loaded.entries.values()].some(
       (one) => !isStep(one) && one.order === undefined,
     );
-    if (!isPaused || this.#unreached.size === 0 || run.order.missing.size === 0) return false;
+    if (!isPaused || this.#end || this.#unreached.size === 0 || run.order.missing.size === 0)
+      return false;
     const inserted = [...run.open].filter(
       ({ kind, isKnown, name }) => kind === "step" && !isKnown && !this.#options.has(name),
     );
