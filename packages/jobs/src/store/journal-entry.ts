@@ -137,9 +137,7 @@ export interface DataShape {
  * Says that a step with the option `undo` has begun. It is stored before the step's function is called,
  * because a step without a result may still have had its effect.
  */
-export interface UndoEntry
-  extends Pick<CallFields, "lagMs" | "isConcurrent">,
-    Pick<StepEntry, "generation"> {
+export interface UndoEntry extends Pick<CallFields, "lagMs">, Pick<StepEntry, "generation"> {
   /** As in the step's entry. Undos run in the reverse order of this, and then of `index`. */
   readonly after: number;
   readonly index: number;

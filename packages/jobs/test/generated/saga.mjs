@@ -47,12 +47,14 @@ const parts = {
   async repeat({ body, times }, { run }) {
     for (let round = 0; round < times; round++) await run(body);
   },
-  /** Catches every error, as a careless program does. */
+  /** Catches nearly every error, as a careless program does. */
   async insist({ name, body }, { job, run }) {
     for (;;) {
       try {
         return await run(body);
-      } catch {
+      } catch (error) {
+        // The next round would get a new key, and the service would repeat a request that a crash has cut off.
+        if (error.name === "JobCanceledError") throw error;
         await job.sleep(name, 20);
       }
     }

@@ -103,7 +103,10 @@ async function supervise(
   }
 }
 
-it.each(seeds)(
+/** These have found bugs. */
+const pinned = process.env.SAGAS ? [] : [229, 5111, 6229];
+
+it.each([...pinned, ...seeds])(
   `ends each order as paid and shipped, or as neither, with SEED=%i SAGAS=${ordersPerSeed}`,
   async (seed) => {
     const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);

@@ -37,12 +37,6 @@ export function declareInReplay(run: HandlerRun, call: Call): void {
 }
 
 function note({ journal }: HandlerRun, { name, entry }: StepCall): void {
-  const { after = 0, lagMs, isConcurrent, generation } = entry;
-  journal.declareUndo(name, {
-    after,
-    index: journal.loaded.undos.size,
-    lagMs,
-    isConcurrent,
-    generation,
-  });
+  const { after = 0, lagMs, generation } = entry;
+  journal.declareUndo(name, { after, index: journal.loaded.undos.size, lagMs, generation });
 }

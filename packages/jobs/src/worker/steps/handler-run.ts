@@ -347,7 +347,8 @@ export class HandlerRun {
     const isPrompt = this.#isReacting;
     this.#hasReturned = "value" in outcome;
     const why = "error" in outcome ? outcome : { value: "the handler returns before it" };
-    if (this.undoing?.outlasts(why)) return this.advanceSoon();
+    if (this.undoing !== undefined) return this.undoing.onEnd(why);
+    // The journal may have yet to load, and with it the undoing.
     this.conclude("ended", () => this.undoing?.undoAll(why) ?? reviewEnd(this, outcome, isPrompt));
   }
 

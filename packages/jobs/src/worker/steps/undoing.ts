@@ -40,7 +40,7 @@ export class Undoing {
   readonly #unreached: Set<string>;
   readonly #options = new Map<string, StepOptions<unknown> | undefined>();
   #patience: Timer | undefined;
-  /** How the handler has ended, if the replay has continued for the sake of its branches. */
+  /** Set once the handler has ended. */
   #end: Ended | undefined;
   #skipped = 0;
 
@@ -67,13 +67,12 @@ export class Undoing {
   }
 
   /**
-   * Called at the handler's end. Returns whether the replay continues. `Promise.all` rejects at the first
-   * failure, but in some attempt its other branches may have got further, and declared more undos.
+   * The replay outlasts the handler. `Promise.all` rejects at the first failure, but its other branches may
+   * have got further in some attempt, and declared more undos.
    */
-  outlasts(end: Ended): boolean {
-    const { entries, undos } = this.#run.journal.loaded;
-    if ([...entries.values(), ...undos.values()].some((one) => one.isConcurrent)) this.#end = end;
-    return this.#end !== undefined;
+  onEnd(end: Ended): void {
+    this.#end = end;
+    this.#run.advanceSoon();
   }
 
   /** Called when the replay has no outcome left to deliver. The handler may still be busy with other work. */
