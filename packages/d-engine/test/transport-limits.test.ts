@@ -121,8 +121,9 @@ describe.each(TRANSPORTS)("a node serving $name", (transport) => {
     // HTTP/2 fails the calls whose responses do not fit. HTTP/1.1 does not start them.
     if (isMultiplexed) expect(await node.metric(limit("unsent_bytes_max"))).toBeGreaterThan(0);
     else expect(await node.isStored("last")).toBe(false);
-    // The end of one response may be in the socket's write queue, which only a close can drop.
-    await expect.poll(() => node.metric("answers_unread_bytes")).toBeLessThan(2 * MiB);
+    // The ends of interleaved responses may be in the socket's write queue, which only a close can drop.
+    // The rest of those is in the kernel's buffers, which hold a few MiB.
+    await expect.poll(() => node.metric("answers_unread_bytes")).toBeLessThan(8 * MiB);
     caller.raw.socket.destroy();
     await expect.poll(() => node.metric("answers_unread_bytes")).toBe(0);
     await node.servesPut();
