@@ -91,6 +91,8 @@ const calmMs = 3_000;
  */
 const overtimeFactor = 3;
 const shortOvertimeMs = 90_000;
+/** What each fault in overtime waits for, while the run is short of operations. */
+const catchUp = { operations: 200, msMax: 8_000 };
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
 /** These hold with membership changes, whose logs are short. */
@@ -301,7 +303,19 @@ class ChaosRun {
         await Promise.all(cluster.nodes.map((node) => cluster.start(node)));
       });
       await pause(random.uniform(0, 2.5 * electionTimeoutMs));
+      if (lastMs !== undefined) await this.#letClientsCatchUp(history);
     }
+  }
+
+  /** On a slow machine, the cluster is hardly back before the next fault, and overtime would add few operations. */
+  async #letClientsCatchUp(history: HistoryRecorder): Promise<void> {
+    const answered = () => history.count(({ status }) => status === "ok");
+    const goal = Math.min(
+      answered() + catchUp.operations,
+      this.#dueSeconds! * answeredPerSecondMin,
+    );
+    const untilMs = performance.now() + catchUp.msMax;
+    while (answered() < goal && performance.now() < untilMs) await pause(100);
   }
 
   #isMissed(name: FaultName): boolean {
