@@ -42,6 +42,10 @@ it("repeats a seed exactly: alone, after others, and with separate modules for e
   expect(new Set(runs.map(({ lastHash }) => lastHash)).size).toBe(1);
 });
 
+it("keeps a worker whose session has expired while it was registering", () => {
+  expect(simulate("--seed", 512_069, "--trace").seedsBreaking).toEqual({});
+});
+
 it.each([
   {
     rule: "neighbor",

@@ -142,7 +142,10 @@ export class Presence {
         await this.#register();
         backoff.reset();
       } catch (error) {
-        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
+        // A process that has stood still may have lost both. It gets new ones.
+        const hasExpired =
+          isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "SESSION_EXPIRED");
+        const mayPass = isPassing(error) || hasExpired;
         if (!mayPass && !this.#outlasts("registering", error)) throw error;
       }
       await sleep(this.#clock, backoff.nextMs(), { signal });
