@@ -12,7 +12,7 @@ const handlers = Number(process.env.HANDLERS ?? repeats(600));
 const seeds = numbers(Math.ceil(handlers / handlersPerSeed)).map((at) => firstSeed + at);
 
 /** These have found bugs. */
-const pinned = process.env.HANDLERS ? [] : [103, 30195, 100376, 200342, 202267, 202359];
+const pinned = process.env.HANDLERS ? [] : [103, 6009, 30195, 100376, 200342, 202267, 202359];
 
 it.each([...pinned, ...seeds])(
   `takes the path of a straight run, with SEED=%i HANDLERS=${handlersPerSeed}`,

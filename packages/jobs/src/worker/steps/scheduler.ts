@@ -259,7 +259,8 @@ export class Scheduler {
     const run = this.#run;
     const isClosing = handsBack || run.port.notices.isClosing;
     // A handler without waits expects to stay alive, and may hold a permit of its own pool around a step.
-    if (!isClosing && run.waits!.all.some(({ keepsSlot }) => keepsSlot)) {
+    // But no wait ends during an offer, which only a pause can take back.
+    if (!isClosing && !run.hasOffer && run.waits!.all.some(({ keepsSlot }) => keepsSlot)) {
       run.port.observe({ kind: "backingOff" });
       return false;
     }
