@@ -32,7 +32,7 @@ export class Troubles {
 
   add(kind: TroubleKind, pid: number | undefined, fromMs: number, toMs: number): Trouble {
     const trouble = { kind, pid, fromMs, toMs };
-    // A process cannot recover from damage while it stands still.
+    // A process cannot recover from damage while it is blocked or suspended.
     if (kind === "block" || kind === "suspension")
       for (const one of this.#all)
         if (one.kind === "damage" && one.pid === pid && fromMs <= one.toMs)

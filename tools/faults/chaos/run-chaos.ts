@@ -91,7 +91,7 @@ const calmMs = 3_000;
  */
 const overtimeFactor = 3;
 const shortOvertimeMs = 90_000;
-/** What each fault in overtime waits for, while the run is short of operations. */
+/** How long overtime waits between faults, while the run has too few operations. */
 const catchUp = { operations: 200, msMax: 8_000 };
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;

@@ -142,7 +142,7 @@ export class Presence {
         await this.#register();
         backoff.reset();
       } catch (error) {
-        // A process that has stood still may have lost both. It gets new ones.
+        // A suspended process may have lost its lease or session. The next try gets new ones.
         const hasExpired =
           isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "SESSION_EXPIRED");
         const mayPass = isPassing(error) || hasExpired;

@@ -1,7 +1,7 @@
 /*
  * Why this exists: a job should give up its slot when its handler waits, and JavaScript does not say when a
  * function waits. `const late = job.sleep(…)` may be awaited at once, later or never, and the loser of a
- * `Promise.race` stays pending for good. Released programs rely on the job pausing only for waits that matter.
+ * `Promise.race` stays pending forever. Released programs rely on the job pausing only for waits that matter.
  *
  * So this file guesses, from the way in which a promise is used. A wrong guess may cost a replay or a delay,
  * but never a lock, a message or an effect. Do not make anything else depend on it.

@@ -7,7 +7,7 @@ export type ErrorClasses = StepSettings["errors"];
 
 export interface FoundClass {
   readonly prototype: object;
-  /** False for an ancestor, and for a class that has merely been seen, which a handler may define anew in each run. */
+  /** False for an ancestor, and for a class that was only seen, which a handler may redefine in each run. */
   readonly isCertain: boolean;
 }
 

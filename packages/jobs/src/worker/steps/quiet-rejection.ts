@@ -1,6 +1,6 @@
 /*
  * A step that can no longer finish must reject, or a pool around it never gets its permit back. But the
- * function that awaits the step may be one that nobody awaits any more, and Node.js ends the process for an
+ * function that awaits the step may be one that nobody awaits anymore, and Node.js ends the process for an
  * unhandled rejection. The program cannot have prepared for that error, so it must not count as unhandled.
  */
 import { causesOf } from "../../api/job-errors.js";
