@@ -176,7 +176,9 @@ export class Scheduler implements Schedule {
         this.#backoff = undefined;
       } catch (error) {
         if (this.#isEnded) return;
-        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
+        const hasExpired =
+          isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "SESSION_EXPIRED");
+        const mayPass = isPassing(error) || hasExpired;
         if (!mayPass && !this.#outlasts("starting a run", error)) return this.#fail(error);
         this.#backoff ??= retryBackoff(this.#setup.ports.clock);
         const delayMs = this.#backoff.nextMs();
