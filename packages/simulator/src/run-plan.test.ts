@@ -64,6 +64,11 @@ describe("runPlan", () => {
     expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);
   });
 
+  it("stops an initial member that was removed before it received an entry", async () => {
+    const result = await runPlan(drawPlan(965_557_818_252_007), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
   it("lets every caller keep a connection to each address", async () => {
     const result = await runPlan(drawPlan(2_436), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();

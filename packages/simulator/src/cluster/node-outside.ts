@@ -10,6 +10,8 @@ import {
 import { PageFailure } from "@d-engine/core/internal";
 import { RejoinRequired } from "@d-engine/node";
 
+const removedPhrase = "was removed from the cluster";
+
 /** The default address of a machine's node. */
 export function addressOf(id: number): string {
   return `node-${id}:9081`;
@@ -38,10 +40,13 @@ export function classifyPageExit(failure: unknown) {
 /** Classifies an exit that injected faults justify. Returns `undefined` for any other exit. */
 export function classifyExit(
   failure: unknown,
-  { isWiped, isDamaged }: { readonly isWiped: boolean; readonly isDamaged: boolean },
+  { isWiped, isDamaged, isEmpty }: Record<"isWiped" | "isDamaged" | "isEmpty", boolean>,
 ) {
   if (isEngineError(failure, "NODE_REMOVED")) return "NODE_REMOVED";
   if (isWiped && isEngineError(failure, "NODE_REPLACED")) return "NODE_REPLACED";
+  // An initial member that was removed before it received an entry learns of it when it asks to join.
+  const isRefused = isEmpty && isEngineError(failure, "NODE_REPLACED");
+  if (isRefused && failure.message.includes(removedPhrase)) return "NODE_REMOVED";
   if (isWiped && isEngineError(failure, "DATA_DIR_LOCKED")) return "outdated directory refused";
   if (isWiped && failure instanceof RejoinRequired) return "outdated directory refused";
   if (isWiped && isEngineError(failure, "CLUSTER_UNAVAILABLE")) return "started again to join";
@@ -51,7 +56,7 @@ export function classifyExit(
 
 /** Builds the exit error for a node whose data directory a peer has rejected. */
 export function rejectionError(reason: string): EngineError {
-  const isRemoved = reason.includes("was removed from the cluster");
+  const isRemoved = reason.includes(removedPhrase);
   return new EngineError(isRemoved ? "NODE_REMOVED" : "DATA_DIR_LOCKED", reason);
 }
 

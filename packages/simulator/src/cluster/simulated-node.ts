@@ -434,7 +434,7 @@ export class SimulatedNode {
     }
     const isDamaged = this.isDamaged && byPages === undefined;
     const isWiped = this.mirror.former !== undefined || this.hasTwin;
-    const explained = classifyExit(failure, { isWiped, isDamaged });
+    const explained = classifyExit(failure, { isWiped, isDamaged, isEmpty: !this.hasEntries });
     if (explained !== undefined) {
       this.#setup.seen(explained);
       if (explained === "NODE_REMOVED") this.#removed = true;
