@@ -16,7 +16,10 @@ const transientCodes: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
 
 /** Whether the error is unrelated to the request itself, so that a retry may succeed. */
 export function isPassing(error: unknown): boolean {
-  return isEngineError(error) && transientCodes.has(error.code);
+  if (!isEngineError(error)) return false;
+  // A write in doubt outlived its session. An engine opens a new one, and a user's own refuses the retry.
+  if (error.code === "SESSION_EXPIRED") return error.outcome === "unknown";
+  return transientCodes.has(error.code);
 }
 
 /** Whether the client lacks access. If it had access before, its token or role may just be changing. */

@@ -176,9 +176,7 @@ export class Scheduler implements Schedule {
         this.#backoff = undefined;
       } catch (error) {
         if (this.#isEnded) return;
-        const hasExpired =
-          isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "SESSION_EXPIRED");
-        const mayPass = isPassing(error) || hasExpired;
+        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
         if (!mayPass && !this.#outlasts("starting a run", error)) return this.#fail(error);
         this.#backoff ??= retryBackoff(this.#setup.ports.clock);
         const delayMs = this.#backoff.nextMs();

@@ -142,10 +142,7 @@ export class Presence {
         await this.#register();
         backoff.reset();
       } catch (error) {
-        // A suspended process may have lost its lease or session. The next try gets new ones.
-        const hasExpired =
-          isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "SESSION_EXPIRED");
-        const mayPass = isPassing(error) || hasExpired;
+        const mayPass = isPassing(error) || isEngineError(error, "LEASE_NOT_FOUND");
         if (!mayPass && !this.#outlasts("registering", error)) throw error;
       }
       await sleep(this.#clock, backoff.nextMs(), { signal });
