@@ -62,6 +62,18 @@ describe("a suspended host", () => {
     expect(await stage.run(guest, ({ engine }) => engine!.host?.pid)).toBe(101);
   });
 
+  it.each([
+    { suspendedMs: 5_000, state: "running" },
+    { suspendedMs: 15_000, state: "ended" },
+  ])("for $suspendedMs ms leaves a start $state that has waited for its block", async (each) => {
+    using stage = new Stage();
+    const host = await stage.start();
+    stage.inflict(host, "block", 60_000);
+    const suspend = () => stage.inflict(host, "suspend", each.suspendedMs);
+    stage.scene.world.scheduleAt(stage.nowMs + 20_000, suspend);
+    expect((await stage.start()).state).toBe(each.state);
+  });
+
   it("is reported once, and again when it resumes", async () => {
     using stage = new Stage();
     const [host, guest] = [await stage.start(), await stage.start()];

@@ -34,6 +34,7 @@ import { JoinedDirectory } from "./joined-directory.js";
 import { NewHost } from "./new-host.js";
 import {
   checkHiddenHost,
+  type HiddenHost,
   isHostRemote,
   otherUserError,
   type ReachOptions,
@@ -42,6 +43,7 @@ import {
 import type { SharedConfig } from "./shared-engine.js";
 import { SilentHost } from "./silent-host.js";
 import { awaitsBetterHost } from "./successor.js";
+import { SuspensionProbe } from "./suspension-probe.js";
 import type { Takeover } from "./takeover.js";
 
 export interface HostElectionConfig extends SharedConfig {
@@ -120,7 +122,7 @@ export class HostElection implements SharedSurroundings {
   /** How often each page file has stopped this process's engine. */
   readonly #failedReads = new Map<string, number>();
   /** When this process first found the directory locked by an unreachable process. */
-  #hiddenSinceMs: number | undefined;
+  #hiddenHost: HiddenHost | undefined;
   /** The connection that all clients share, opened for the first one or by `prepare`. */
   #connection: HostConnection | undefined;
   readonly #leases = new Set<Lease>();
@@ -439,7 +441,7 @@ export class HostElection implements SharedSurroundings {
     const isCopy = (await lockHolder(lockDirectory, system))?.isOfOriginal === true;
     const exit = isCopy ? undefined : await this.#follow(directory);
     if (exit === undefined || exit.kind === "absent") return await this.#awaitHiddenHost(directory);
-    this.#hiddenSinceMs = undefined;
+    this.#hiddenHost = undefined;
     if (exit.kind === "lost" && this.#hasServed)
       throw new EngineError("DATA_DIR_LOST", exit.message);
     if (exit.kind === "damaged") throw new EngineError("DATA_CORRUPTION", exit.message);
@@ -494,12 +496,12 @@ export class HostElection implements SharedSurroundings {
    * exited, or is frozen and its socket is gone.
    */
   async #awaitHiddenHost(directory: GuestDirectory): Promise<void> {
-    const nowMs = this.#deps.clock.nowMs();
-    if (this.#hiddenSinceMs === undefined) {
-      this.#hiddenSinceMs = nowMs;
+    if (this.#hiddenHost === undefined) {
+      const sinceMs = directory.system.clock.nowMs();
+      this.#hiddenHost = { sinceMs, suspension: new SuspensionProbe() };
       return;
     }
-    await checkHiddenHost(directory, nowMs - this.#hiddenSinceMs, this.#reachOptions);
+    await checkHiddenHost(directory, this.#hiddenHost, this.#reachOptions);
     await this.#pause(hiddenHostRetryMs);
   }
 
@@ -523,7 +525,7 @@ export class HostElection implements SharedSurroundings {
     this.#lastHost = host;
     this.#lastError = undefined;
     this.#failedBinds = 0;
-    this.#hiddenSinceMs = undefined;
+    this.#hiddenHost = undefined;
     this.#silent ??= new SilentHost({
       host: this.host,
       named: () => this.#lastHost,

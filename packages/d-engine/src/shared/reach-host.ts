@@ -2,14 +2,11 @@ import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { thisPlatform } from "@d-engine/platform";
 import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
-import {
-  type GuestDirectory,
-  hasHiddenContender,
-  isHolderSuspended,
-} from "@d-engine/server/internal";
+import { type GuestDirectory, hasHiddenContender } from "@d-engine/server/internal";
 import { HostProbe } from "./host-probe.js";
 import type { NewHost } from "./new-host.js";
 import { unresponsiveHostMessage } from "./silent-host.js";
+import { SuspensionProbe } from "./suspension-probe.js";
 
 /** A host that has not responded for this long is considered suspended or blocked. */
 const frozenMs = 10_000;
@@ -21,7 +18,7 @@ const askMs = 1_000;
 export type Patience =
   /** A command, whose user is waiting. */
   | "short"
-  /** A start, which fails if the host is suspended, or blocked for too long. */
+  /** A start, which fails if the host is suspended or blocked for too long. */
   | "whileBlocked"
   /** A process that has been served before. */
   | "endless";
@@ -49,6 +46,7 @@ export async function reachHost(
   const { dataDir, patience, warn } = options;
   const client = link.client(askMs);
   const probe = HostProbe.of(directory, signal);
+  const suspension = new SuspensionProbe();
   const forget = newHost.onResponse(() => client.retryNow());
   let explainedMs = system.clock.nowMs();
   try {
@@ -62,6 +60,8 @@ export async function reachHost(
       if (hasAnswered) return holder;
       // A holder whose event loop runs is loading the store or closing, which may take any time.
       const silentMs = probe.poll();
+      const suspendedMs =
+        patience === "whileBlocked" ? await suspension.poll(directory, holder?.pid) : 0;
       if (holder !== undefined || silentMs > 0) explainedMs = system.clock.nowMs();
       const isOld = system.clock.nowMs() - explainedMs >= unknownMs;
       if (!isOld && silentMs + askMs < frozenMs) continue;
@@ -69,7 +69,7 @@ export async function reachHost(
       const message = isOld
         ? await oldHostMessage(directory, dataDir)
         : unresponsiveHostMessage(holder, dataDir);
-      const waits = !isOld && (await waitsForBlock(directory, holder, silentMs, patience));
+      const waits = !isOld && keepsWaiting(patience, silentMs, suspendedMs);
       if (!waits && patience !== "endless") throw new EngineError("DATA_DIR_LOCKED", message);
       if (!isReported) warn(message);
       isReported = true;
@@ -80,14 +80,9 @@ export async function reachHost(
   }
 }
 
-async function waitsForBlock(
-  directory: GuestDirectory,
-  holder: LockHolder | undefined,
-  silentMs: number,
-  patience: Patience,
-): Promise<boolean> {
-  if (patience === "short" || silentMs >= BLOCKED_MS_MAX) return false;
-  return !(await isHolderSuspended(directory, holder?.pid));
+/** A suspension has its own limit, so the block that came before it does not count. */
+function keepsWaiting(patience: Patience, silentMs: number, suspendedMs: number): boolean {
+  return patience !== "short" && silentMs < BLOCKED_MS_MAX && suspendedMs + askMs < frozenMs;
 }
 
 async function oldHostMessage(directory: GuestDirectory, dataDir: string): Promise<string> {
@@ -105,21 +100,30 @@ export async function isHostRemote({ lockDirectory, system }: GuestDirectory): P
   return (await askLockHolder(lockDirectory, system)) === undefined;
 }
 
+/** A holder of the lock that accepts no connection. */
+export interface HiddenHost {
+  readonly sinceMs: number;
+  readonly suspension: SuspensionProbe;
+}
+
 /**
- * Decides whether to keep waiting for a holder that has accepted no connection for `hiddenMs`. A process
+ * Decides whether to keep waiting for a holder that accepts no connection. A process
  * that blocks just after taking the kernel lock, or just before releasing it, has no socket.
  *
  * @throws EngineError `DATA_DIR_LOCKED` if the patience ends
  */
 export async function checkHiddenHost(
   directory: GuestDirectory,
-  hiddenMs: number,
+  { sinceMs, suspension }: HiddenHost,
   { dataDir, patience }: ReachOptions,
 ): Promise<void> {
-  if (patience === "endless" || hiddenMs < frozenMs) return;
   const { lockDirectory, system } = directory;
+  const hiddenMs = system.clock.nowMs() - sinceMs;
+  if (patience === "endless" || hiddenMs < askMs) return;
+  const suspendedMs = await suspension.poll(directory, undefined);
+  if (hiddenMs < frozenMs) return;
   const mayBeBlocked = !(await hasHiddenContender(lockDirectory, system));
-  if (mayBeBlocked && (await waitsForBlock(directory, undefined, hiddenMs, patience))) return;
+  if (mayBeBlocked && keepsWaiting(patience, hiddenMs, suspendedMs)) return;
   const holder = await lockHolder(lockDirectory, system);
   const message =
     holder === undefined
