@@ -12,6 +12,9 @@ const prefix = join(root, ".tmp", "wine");
 const driveC = join(prefix, "drive_c");
 const nodeFolder = join(driveC, "Program Files", "nodejs");
 const nodeVersion = "22.24.0";
+const serverLog = join(prefix, "wineserver.log");
+/** Resolves when Wine's server has exited. Its programs then hang instead of ending. */
+let serverEnded = new Promise(() => undefined);
 
 /** Why Wine cannot be used here, or `undefined` if it can. */
 export function whyNoWine() {
@@ -53,6 +56,7 @@ export async function startWine() {
   // Without a persistent server, Wine would boot again after every command.
   await stopWine();
   await wineTool("wineserver", "--persistent");
+  serverEnded = once(spawn("wineserver", ["--wait"], { env: wineEnv, stdio: "ignore" }), "exit");
   // Node.js refuses to run on Wine's default, Windows 7.
   await Promise.all([node, wineTool("wine", "winecfg", "/v", "win10")]);
   await addProcessPrng();
@@ -72,7 +76,10 @@ export async function stopWine() {
 
 /** Uses no pipes, which Wine's background services would keep open. */
 async function wineTool(/** @type {string} */ tool, /** @type {string[]} */ ...args) {
-  const [code] = await once(spawn(tool, args, { env: wineEnv, stdio: "ignore" }), "exit");
+  const log = fs.openSync(serverLog, "a");
+  const child = spawn(tool, args, { env: wineEnv, stdio: ["ignore", log, log] });
+  fs.closeSync(log);
+  const [code] = await once(child, "exit");
   if (code !== 0) throw new Error(`${tool} ${args.join(" ")} exited with ${code}`);
 }
 
@@ -135,6 +142,10 @@ export class WindowsProcess {
     fs.closeSync(fd);
     /** @type {Promise<number | string>} the exit code, or the signal that killed it */
     this.ended = once(this.child, "exit").then(([code, signal]) => code ?? signal);
+    void serverEnded.then(() => {
+      if (!this.child.kill("SIGKILL")) return;
+      fs.appendFileSync(this.log, `Wine's server has exited:\n${fs.readFileSync(serverLog)}`);
+    });
   }
 
   get output() {
