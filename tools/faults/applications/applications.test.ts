@@ -46,6 +46,10 @@ it("keeps a worker whose session has expired while it was registering", () => {
   expect(simulate("--seed", 512_069, "--trace").seedsBreaking).toEqual({});
 });
 
+it("gives an addition a definite result after its own process has blocked through a takeover", () => {
+  expect(simulate("--seed", 515_844, "--trace").seedsBreaking).toEqual({});
+});
+
 it.each([
   {
     rule: "neighbor",

@@ -121,6 +121,16 @@ export class ClientSession extends BackendClient implements EngineClient {
     return this.#keeper.mayHaveExpired;
   }
 
+  /** See `SessionKeeper.needsConfirmation`. @internal */
+  get needsConfirmation(): boolean {
+    return this.#keeper.needsConfirmation;
+  }
+
+  /** See `SessionKeeper.confirm`. @internal */
+  confirm(): Promise<void> {
+    return this.#keeper.confirm();
+  }
+
   /** Ends a session that the store has reported as missing. @internal */
   expire(cause: EngineError): void {
     this.#keeper.end(sessionExpired(this.id, cause));

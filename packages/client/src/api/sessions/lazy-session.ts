@@ -38,9 +38,13 @@ export class LazySession {
     return this.#users === 0 ? this.#open : undefined;
   }
 
-  /** Returns the session if it is open. It then stays open until the matching `release`. */
+  /**
+   * Returns the session if it is open, and `use` would not have to confirm it. It then stays open until
+   * the matching `release`.
+   */
   acquire(): ClientSession | undefined {
-    if (this.#open !== undefined) this.#users += 1;
+    if (this.#open === undefined || this.#open.needsConfirmation) return undefined;
+    this.#users += 1;
     return this.#open;
   }
 
@@ -57,6 +61,9 @@ export class LazySession {
   async use<T>(write: (session: ClientSession) => Promise<T>, options?: CallOptions): Promise<T> {
     this.#users += 1;
     try {
+      // If the first attempt were lost, an expired session could not tell that it had no effect.
+      if (this.#open?.needsConfirmation && options?.timeoutMs === undefined)
+        await abortable(this.#open.confirm(), options?.signal);
       for (let isFirst = true; ; isFirst = false) {
         const session = this.#open ?? (await this.#awaitSession(options));
         try {

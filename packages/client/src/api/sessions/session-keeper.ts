@@ -19,6 +19,8 @@ const renewFraction = 1 / 3;
 const retryFraction = 1 / 20;
 /** A system suspend is noticed within this fraction of the TTL. */
 const wakeFraction = 1 / 120;
+/** Enough to get past a connection that has died meanwhile, but not to wait out an outage. */
+const confirmation = { attemptsMax: 3, timeoutMs: 1_000 };
 
 /**
  * Renews a session's lease until the cluster reports that it has ended. Unlike a lock, a session
@@ -31,6 +33,9 @@ export class SessionKeeper {
   readonly #forgetWake: () => void;
   #timer: Timer | undefined;
   #stopped = false;
+  #confirming: Promise<void> | undefined;
+  /** When the last confirmation ended, with or without a response. */
+  #askedMs = Number.NEGATIVE_INFINITY;
   /** When the last acknowledged renewal was sent. */
   #renewedMs: number;
   /** The reason of `expired`, which is much cheaper to read than the signal. */
@@ -58,6 +63,26 @@ export class SessionKeeper {
     return clock.nowMs() - this.#renewedMs > ttlMs / 2;
   }
 
+  /** Whether the session may have expired, and `confirm` has not just tried to find out. */
+  get needsConfirmation(): boolean {
+    const { clock, ttlMs } = this.#setup;
+    return clock.nowMs() - Math.max(this.#renewedMs, this.#askedMs) > ttlMs / 2;
+  }
+
+  /** Tries briefly to find out whether the session still exists, and ends it if not. Never rejects. */
+  confirm(): Promise<void> {
+    this.#confirming ??= this.#confirm().finally(() => (this.#confirming = undefined));
+    return this.#confirming;
+  }
+
+  async #confirm(): Promise<void> {
+    for (let left = confirmation.attemptsMax; left > 0; left--) {
+      if (this.#stopped || !this.mayHaveExpired) break;
+      await this.#renew(confirmation.timeoutMs);
+    }
+    this.#askedMs = this.#setup.clock.nowMs();
+  }
+
   /** Marks the session as expired or closed. */
   end(error: EngineError): void {
     this.stop();
@@ -83,14 +108,14 @@ export class SessionKeeper {
     this.#timer = this.#setup.clock.setTimer(delayMs, () => void this.#renew());
   }
 
-  async #renew(): Promise<void> {
+  async #renew(timeoutMs = this.#setup.ttlMs * renewFraction): Promise<void> {
     const { port, clock, id, ttlMs, standby } = this.#setup;
     const sentMs = clock.nowMs();
-    const bounds = { timeoutMs: Math.max(1, ttlMs * renewFraction) };
+    const bounds = { timeoutMs: Math.max(1, timeoutMs) };
     let nextMs = ttlMs * renewFraction;
     try {
       await port.execute({ kind: "leaseKeepAlive", id }, bounds);
-      this.#renewedMs = sentMs;
+      this.#renewedMs = Math.max(this.#renewedMs, sentMs);
       standby?.renewed(sentMs + ttlMs - clock.nowMs());
     } catch (error) {
       nextMs = ttlMs * retryFraction;
