@@ -69,9 +69,12 @@ function callerFrame(): string | undefined {
   }
 }
 
-/** Removes the lines of a stack trace that name our frames, since those differ from run to run. */
+/**
+ * Removes a task's frame from a stack trace, and the frames of its caller. They differ from run to run,
+ * because a task has a scope only once the process has needed one.
+ */
 export function withoutTaskFrames(stack: string): string {
-  return stack.replace(/\n +at (?:async )?(?:\w+\.)?d-engine: .*/g, "");
+  return stack.replace(/\n +at (?:async )?(?:\w+\.)?d-engine: .*(?:\n +at .*)*/g, "");
 }
 
 /** Assigns a hold to the task that has asked for it, if any, and returns the hold. */
