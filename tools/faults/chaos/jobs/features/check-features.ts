@@ -244,7 +244,12 @@ function* checkEnd(life: Life, { journal, store, isDrained }: Evidence): Generat
     yield [isOrphan ? "orphan" : "ends", `${job} is still ${record.state}: ${why}`];
   } else if (last?.record?.state !== "completed") {
     const wasCanceled = journal.all("canceling").some((one) => one.id === id);
-    if (!wasCanceled && !(orphanedAt! <= last!.revision)) yield ["ends", `${job} has disappeared`];
+    const stops = [orphanedAt!, ...(parent?.cancellations ?? [])];
+    if (!wasCanceled && !stops.some((at) => at > addedAt && at <= last!.revision))
+      yield [
+        "ends",
+        `${job} has disappeared: ${storyOf(life)}; its parent: ${parent && storyOf(parent)}`,
+      ];
   }
   for (const end of ends.filter((one) => one.record?.state === "completed")) {
     if (end !== last || end.record!.result !== resultJson(script))
@@ -291,4 +296,18 @@ function wasHurried(
   return journal.all("hurried").some((one) => {
     return one.queue === queue && one.fromMs <= toMs + 1 && (!one.isKnown || one.atMs >= fromMs);
   });
+}
+
+/** Lists the revisions at which a job has changed, since a failed round leaves no store behind. */
+function storyOf({ addedAt, claims, ends, revivals }: Life): string {
+  const events: [number, string][] = [
+    [addedAt, "added"],
+    ...claims.map(({ token }): [number, string] => [token, "claimed"]),
+    ...ends.map(({ revision, record }): [number, string] => [revision, record?.state ?? "removed"]),
+    ...revivals.map((revision): [number, string] => [revision, "revived"]),
+  ];
+  return events
+    .sort(([a], [b]) => a - b)
+    .map(([at, what]) => `${what} at ${at}`)
+    .join(", ");
 }

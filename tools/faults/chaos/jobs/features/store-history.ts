@@ -38,6 +38,8 @@ export interface Life {
   /** Each time that it has finished, or without a record was removed unfinished. */
   readonly ends: { readonly revision: number; readonly record: JobRecord | undefined }[];
   readonly revivals: number[];
+  /** Each graceful cancellation. The job passes it on to its children before it ends. */
+  readonly cancellations: number[];
   record: JobRecord | undefined;
 }
 
@@ -47,6 +49,8 @@ export interface Written {
 }
 
 const ofJob = /^_coordination\/jobs\/(\w+)\/(data|job|open\/active)\/(.*)$/;
+/** The job's id follows its length. */
+const ofCancellation = /^_coordination\/jobs\/\w+\/step\/(?:a.|b..)(.*)\/cancel$/;
 const ofStep = /^_coordination\/jobs\/\w+\/step\/.*\/own\/(?:step|signal)\//;
 
 /** Replays the store from its first revision, and returns the changes that the checks read. */
@@ -56,7 +60,8 @@ export async function readChanges(client: EngineClient): Promise<StoreChange[]> 
   for await (const batch of client.watch({ prefix: "" }, { fromRevision: 1 })) {
     for (const event of batch.events) {
       const key = Buffer.from(event.kind === "put" ? event.record.key : event.key).toString();
-      if (!ofJob.test(key) && !ofStep.test(key) && !key.startsWith(EFFECTS)) continue;
+      const isRead = [ofJob, ofStep, ofCancellation].some((pattern) => pattern.test(key));
+      if (!isRead && !key.startsWith(EFFECTS)) continue;
       const value = event.kind === "put" && { value: Buffer.from(event.record.value).toString() };
       changes.push({ revision: event.revision, key, ...value });
     }
@@ -79,8 +84,10 @@ export class StoreHistory {
     for (const change of sorted) {
       const { revision, key, value } = change;
       const [, queue, part, id] = ofJob.exec(key) ?? [];
+      const [, canceled] = ofCancellation.exec(key) ?? [];
       if (id !== undefined) applyTo(this.#lifeOf(queue as QueueName, id, revision), part!, change);
       else if (value === undefined) continue;
+      else if (canceled !== undefined) this.lives.get(canceled)!.cancellations.push(revision);
       else if (key.startsWith(EFFECTS))
         append(this.effects, key.slice(EFFECTS.length), { revision, value });
       else {
@@ -91,8 +98,8 @@ export class StoreHistory {
   }
 
   #lifeOf(queue: QueueName, id: string, addedAt: number): Life {
-    const empty = { data: [], claims: [], ends: [], revivals: [], record: undefined };
-    const life = this.lives.get(id) ?? { queue, id, addedAt, ...empty };
+    const empty = { data: [], claims: [], ends: [], revivals: [], cancellations: [] };
+    const life = this.lives.get(id) ?? { queue, id, addedAt, record: undefined, ...empty };
     this.lives.set(id, life);
     return life;
   }
