@@ -93,6 +93,8 @@ const overtimeFactor = 3;
 const shortOvertimeMs = 90_000;
 /** How long overtime waits between faults, while the run has too few operations. */
 const catchUp = { operations: 200, msMax: 8_000 };
+/** The same after the last fault. How many operations fit into the overtime depends on the machine. */
+const lastCatchUp = { operations: Number.POSITIVE_INFINITY, msMax: 45_000 };
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
 /** These hold with membership changes, whose logs are short. */
@@ -292,7 +294,8 @@ class ChaosRun {
       if (nowMs >= untilMs && deck.rounds > 0) {
         lastMs ??= nowMs + Math.max(shortOvertimeMs, overtimeFactor * minutes * 60_000);
         this.#dueSeconds ??= this.#seconds;
-        if (nowMs >= lastMs || this.#shortfalls(network, history).length === 0) return;
+        if (this.#shortfalls(network, history).length === 0) return;
+        if (nowMs >= lastMs) return await this.#letClientsCatchUp(history, lastCatchUp);
       }
       const missed =
         lastMs === undefined ? undefined : deck.names.find((name) => this.#isMissed(name));
@@ -303,18 +306,15 @@ class ChaosRun {
         await Promise.all(cluster.nodes.map((node) => cluster.start(node)));
       });
       await pause(random.uniform(0, 2.5 * electionTimeoutMs));
-      if (lastMs !== undefined) await this.#letClientsCatchUp(history);
+      if (lastMs !== undefined) await this.#letClientsCatchUp(history, catchUp);
     }
   }
 
   /** On a slow machine, the cluster is hardly back before the next fault, and overtime would add few operations. */
-  async #letClientsCatchUp(history: HistoryRecorder): Promise<void> {
+  async #letClientsCatchUp(history: HistoryRecorder, limits: typeof catchUp): Promise<void> {
     const answered = () => history.count(({ status }) => status === "ok");
-    const goal = Math.min(
-      answered() + catchUp.operations,
-      this.#dueSeconds! * answeredPerSecondMin,
-    );
-    const untilMs = performance.now() + catchUp.msMax;
+    const goal = Math.min(answered() + limits.operations, this.#dueSeconds! * answeredPerSecondMin);
+    const untilMs = performance.now() + limits.msMax;
     while (answered() < goal && performance.now() < untilMs) await pause(100);
   }
 
