@@ -260,8 +260,9 @@ describe("WriteQueue", () => {
     const blocked = vi.spyOn(client.clock, "nowMs").mockReturnValue(nowMs + 29_000);
     follow(queue.reserve().carry(commandOf("b")));
     blocked.mockRestore();
-    expect(queue.beginDirect(hosted)).toBe(0);
+    expect([host.names(), queue.beginDirect(hosted)]).toEqual(["", 0]);
 
+    await tick();
     host.of("b").fail(new EngineError("SESSION_EXPIRED", "the session does not exist"));
     await tick();
     await host.of("b").succeed();

@@ -50,6 +50,8 @@ export class ClientSession extends BackendClient implements EngineClient {
   readonly #setup: ClientSessionSetup;
   readonly #client: AbstractKvClient;
   readonly #window: SessionWindow;
+  /** Every write of a shared engine reads this, so it has no getter. @internal */
+  readonly trust: Pick<SessionKeeper, "trustedUntilMs" | "confirm">;
   readonly #keeper: SessionKeeper;
   #closed: Promise<void> | undefined;
   /** True once the owning client has been closed. */
@@ -73,7 +75,7 @@ export class ClientSession extends BackendClient implements EngineClient {
     setMaxListeners(Number.POSITIVE_INFINITY, this.#writesAborted.signal);
     this.standby = client.standby;
     const standby = this.standby?.watch({ id, ttlMs });
-    this.#keeper = new SessionKeeper({
+    this.#keeper = this.trust = new SessionKeeper({
       port: client,
       clock,
       id,
@@ -119,16 +121,6 @@ export class ClientSession extends BackendClient implements EngineClient {
   /** See `SessionKeeper.mayHaveExpired`. @internal */
   get mayHaveExpired(): boolean {
     return this.#keeper.mayHaveExpired;
-  }
-
-  /** See `SessionKeeper.needsConfirmation`. @internal */
-  get needsConfirmation(): boolean {
-    return this.#keeper.needsConfirmation;
-  }
-
-  /** See `SessionKeeper.confirm`. @internal */
-  confirm(): Promise<void> {
-    return this.#keeper.confirm();
   }
 
   /** Ends a session that the store has reported as missing. @internal */

@@ -43,7 +43,8 @@ export class LazySession {
    * the matching `release`.
    */
   acquire(): ClientSession | undefined {
-    if (this.#open === undefined || this.#open.needsConfirmation) return undefined;
+    if (this.#open === undefined) return undefined;
+    if (this.#setup.clock.nowMs() > this.#open.trust.trustedUntilMs) return undefined;
     this.#users += 1;
     return this.#open;
   }
@@ -62,8 +63,9 @@ export class LazySession {
     this.#users += 1;
     try {
       // If the first attempt were lost, an expired session could not tell that it had no effect.
-      if (this.#open?.needsConfirmation && options?.timeoutMs === undefined)
-        await abortable(this.#open.confirm(), options?.signal);
+      const trust = options?.timeoutMs === undefined ? this.#open?.trust : undefined;
+      if (trust !== undefined && this.#setup.clock.nowMs() > trust.trustedUntilMs)
+        await abortable(trust.confirm(), options?.signal);
       for (let isFirst = true; ; isFirst = false) {
         const session = this.#open ?? (await this.#awaitSession(options));
         try {

@@ -34,8 +34,8 @@ export class SessionKeeper {
   #timer: Timer | undefined;
   #stopped = false;
   #confirming: Promise<void> | undefined;
-  /** When the last confirmation ended, with or without a response. */
-  #askedMs = Number.NEGATIVE_INFINITY;
+  /** After this time, a write should wait for `confirm`. A confirmation without a response moves it too. */
+  trustedUntilMs: number;
   /** When the last acknowledged renewal was sent. */
   #renewedMs: number;
   /** The reason of `expired`, which is much cheaper to read than the signal. */
@@ -44,6 +44,7 @@ export class SessionKeeper {
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
     this.#renewedMs = setup.sentMs ?? setup.clock.nowMs();
+    this.trustedUntilMs = this.#renewedMs + setup.ttlMs / 2;
     // Renew right after a system suspend, during which the timer did not advance.
     this.#forgetWake = LeaseTime.of(setup.clock).onWake(
       () => this.#renewAfter(0),
@@ -63,12 +64,6 @@ export class SessionKeeper {
     return clock.nowMs() - this.#renewedMs > ttlMs / 2;
   }
 
-  /** Whether the session may have expired, and `confirm` has not just tried to find out. */
-  get needsConfirmation(): boolean {
-    const { clock, ttlMs } = this.#setup;
-    return clock.nowMs() - Math.max(this.#renewedMs, this.#askedMs) > ttlMs / 2;
-  }
-
   /** Tries briefly to find out whether the session still exists, and ends it if not. Never rejects. */
   confirm(): Promise<void> {
     this.#confirming ??= this.#confirm().finally(() => (this.#confirming = undefined));
@@ -80,7 +75,7 @@ export class SessionKeeper {
       if (this.#stopped || !this.mayHaveExpired) break;
       await this.#renew(confirmation.timeoutMs);
     }
-    this.#askedMs = this.#setup.clock.nowMs();
+    this.trustedUntilMs = this.#setup.clock.nowMs() + this.#setup.ttlMs / 2;
   }
 
   /** Marks the session as expired or closed. */
@@ -116,6 +111,7 @@ export class SessionKeeper {
     try {
       await port.execute({ kind: "leaseKeepAlive", id }, bounds);
       this.#renewedMs = Math.max(this.#renewedMs, sentMs);
+      this.trustedUntilMs = Math.max(this.trustedUntilMs, sentMs + ttlMs / 2);
       standby?.renewed(sentMs + ttlMs - clock.nowMs());
     } catch (error) {
       nextMs = ttlMs * retryFraction;
