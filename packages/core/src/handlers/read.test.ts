@@ -121,22 +121,34 @@ describe("onReadIndex", () => {
   const readIndex = (sequence: number, term = 1) =>
     ({ kind: "readIndex", term: inTerm(term), id: { nonce: 99, sequence } }) as const;
 
-  it("serves a peer's read like a local one, and sends the peer the commit index", () => {
+  const responses = ({ send }) =>
+    send.filter(({ message }) => message.kind === "readIndexResponse");
+  const response = {
+    to: 3,
+    message: { kind: "readIndexResponse", term: 1, id: { nonce: 99, sequence: 5 }, index: 1 },
+  };
+
+  it("responds at once if the requester and the leader are a majority", () => {
+    expect(responses(readyLeader().receive(3, readIndex(5)))).toEqual([response]);
+  });
+
+  it("confirms the read with a round if they are not", () => {
+    const leader = arrangeLeader({ voters: [1, 2, 3, 4] });
+    for (const id of [2, 3]) acknowledge(leader, id, 1);
+    expect(responses(leader.receive(3, readIndex(5)))).toEqual([]);
+    expect(responses(acknowledge(leader, 2, 2))).toEqual([]);
+    expect(responses(acknowledge(leader, 4, 2))).toEqual([response]);
+  });
+
+  it("confirms a request from an earlier term with a round", () => {
     const leader = readyLeader();
-    leader.receive(3, readIndex(5));
-    acknowledge(leader, 3, 2);
-    leader.receive(3, readIndex(6));
-    expect(acknowledge(leader, 2, 3).send).toEqual([
-      {
-        to: 3,
-        message: {
-          kind: "readIndexResponse",
-          term: 1,
-          id: { nonce: 99, sequence: 6 },
-          index: 1,
-        },
-      },
-    ]);
+    expect(responses(leader.receive(3, readIndex(5, 0)))).toEqual([]);
+    expect(responses(acknowledge(leader, 2, 2))).toEqual([response]);
+  });
+
+  it("does not respond before the term's noop has committed", () => {
+    const leader = arrangeLeader({ voters: [1, 2, 3] });
+    expect(responses(leader.receive(3, readIndex(5)))).toEqual([]);
   });
 
   it.each([
@@ -151,7 +163,7 @@ describe("onReadIndex", () => {
 
   it("refuses requests beyond pendingReadsMax", () => {
     const leader = readyLeader({ pendingReadsMax: 1 });
-    leader.receive(3, readIndex(5));
+    leader.read();
     expect(leader.receive(3, readIndex(6)).send).toMatchObject([
       { to: 3, message: { id: { sequence: 6 }, index: undefined } },
     ]);

@@ -1,6 +1,6 @@
 import type { NodeId, RequestId } from "../ids.js";
 import type { ReadIndex, ReadIndexResponse } from "../message.js";
-import { quorumValue } from "../quorum/voter-sets.js";
+import { quorumValue, quorumVote } from "../quorum/voter-sets.js";
 import type { ReadOrigin } from "../reads/read-queue.js";
 import { beginFollowingRound } from "../reads/read-rounds.js";
 import { beginRound, sendCommitTo } from "../replication.js";
@@ -41,7 +41,19 @@ export function onReadIndex(node: RaftState, from: NodeId, request: ReadIndex): 
     node.post(from, { kind: "readIndexResponse", term, id: request.id, index: undefined });
     return;
   }
-  admitRead(node, role, { kind: "peer", from, id: request.id });
+  const origin = { kind: "peer", from, id: request.id } as const;
+  if (node.commitIndex >= role.noopIndex && isConfirmedBy(node, from, request))
+    replyWithIndex(node, role, origin, node.commitIndex);
+  else admitRead(node, role, origin);
+}
+
+/**
+ * Whether the request itself confirms this leader, which saves a round. Both nodes were still in this
+ * term after the read began. If they are a quorum, no later leader can have been elected before that.
+ */
+function isConfirmedBy(node: RaftState, from: NodeId, { term }: ReadIndex): boolean {
+  if (term !== node.term) return false;
+  return quorumVote(node.voters, (id) => id === node.id || id === from) === "won";
 }
 
 export function onReadIndexResponse(

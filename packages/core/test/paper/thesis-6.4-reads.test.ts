@@ -54,8 +54,7 @@ describe("thesis §6.4 read-only queries", () => {
     const asked = follower.read().send;
     expect(asked).toMatchObject([{ to: 1, message: { kind: "readIndex" } }]);
     const leader = readyLeader();
-    leader.receive(3, asked[0]!.message);
-    const sent = leader.receive(2, answer(2, 1)).send;
+    const sent = leader.receive(3, asked[0]!.message).send;
     const response = sent.find((envelope) => envelope.message.kind === "readIndexResponse")!;
     expect(follower.receive(1, response.message).replies).toMatchObject([{ index: 1 }]);
   });
