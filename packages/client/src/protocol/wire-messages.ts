@@ -135,6 +135,12 @@ function decodeRead(body: Uint8Array, keys: readonly Uint8Array[]): (Uint8Array 
 
 function decodeScan(body: Uint8Array): ScanResult {
   const response = decode(client.ScanResponseSchema, body);
+  // Version 0.3 of d-engine for Rust responds with a `ClientResponse`, which would read as no keys.
+  const foreign = response.$unknown?.find(({ no }) => no < 100);
+  if (foreign !== undefined) {
+    const what = `the response to a scan has the unknown field ${foreign.no}`;
+    throw invalid(`${what}; of d-engine for Rust, this client supports version 0.2`);
+  }
   return {
     entries: response.entries.map(({ key, value }) => ({
       key: new Uint8Array(key),

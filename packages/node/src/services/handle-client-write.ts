@@ -4,6 +4,7 @@ import type { LocalNode } from "../kv-node/local-node.js";
 import { commandOfWriteRequest } from "../streams/decode-request.js";
 import { REMOTE_WAIT_MS } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";
+import { isBatch, transactionOf } from "./batch-write.js";
 import { errorAnswer } from "./client-response.js";
 
 /**
@@ -21,7 +22,7 @@ export function handleClientWrite(node: LocalNode): ServeUnary {
       }
       // Copy the command. A view would keep the connection's read buffer alive for as long as the
       // entry stays in the log.
-      const owned = commands.copy(command);
+      const owned = isBatch(command) ? transactionOf(commands, command) : commands.copy(command);
       const { caller, timeoutMs } = call;
       const signal = call.cancellation ?? call.signal;
       const options = { caller, timeoutMs, signal, waitMsMax: REMOTE_WAIT_MS };
