@@ -20,6 +20,7 @@ import {
 } from "@d-engine/server";
 import {
   type Listener,
+  openLoginFile,
   type StartSurroundings,
   startGrpcServer,
   streamLimitsByMemory,
@@ -208,12 +209,13 @@ interface PortApis {
 
 /** Starts listening for clients and peers on behalf of a running node. */
 export async function openPort(
-  { node, attempts, peers, security, instances, founding, ports, profileOf }: StartedKvNode,
+  started: StartedKvNode,
   listen: string,
   { advertise, etcd, etcdPages = {}, asEtcd }: PortApis,
   logger: Logger | undefined,
   snapshotBytesPerSecond: number,
 ): Promise<GrpcServer> {
+  const { node, attempts, peers, security, instances, founding, ports, profileOf } = started;
   const isSecure = security.clientTls !== undefined;
   const cors = asEtcd && { corsOrigins: asEtcd.corsOrigins };
   // Load the etcd API only if it is enabled.
@@ -230,6 +232,8 @@ export async function openPort(
     instances,
     founding,
     other,
+    loginRecord:
+      etcd && started.directory && (await openLoginFile(started.directory, started.logger)),
     listen,
     // etcd has no limit, and each of its clients keeps a stream open to renew its leases.
     ...(etcd && { limits: streamLimitsByMemory() }),

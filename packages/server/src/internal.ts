@@ -38,6 +38,7 @@ export {
 } from "@d-engine/storage/internal";
 export { isUsableBcrypt } from "./auth/bcrypt.js";
 export { Callers } from "./auth/callers.js";
+export { openLoginFile } from "./auth/login-file.js";
 export { restoreFile, restoreSource } from "./backups/restore-directory.js";
 export { restoreForeignState } from "./backups/restore-foreign-state.js";
 export { restoreLatestInto } from "./backups/restore-latest.js";

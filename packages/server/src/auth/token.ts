@@ -111,7 +111,7 @@ export class TokenCaller implements Caller {
     const { clusterId, logins } = this.#ports;
     const found = verifyToken(this.#token, auth, clusterId);
     const { untilMs, idleMs } = found;
-    const activity = idleMs > 0 ? logins?.of(this.#token, untilMs) : undefined;
+    const activity = idleMs > 0 ? logins?.of(this.#token, untilMs, idleMs) : undefined;
     this.#known = { auth, found, activity };
     return this.#known;
   }

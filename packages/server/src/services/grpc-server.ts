@@ -16,7 +16,7 @@ import type {
 import { MemberServices, ofCluster } from "@d-engine/node";
 import { parseHostPort } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
-import { ActiveLogins } from "../auth/active-logins.js";
+import { ActiveLogins, type LoginRecord } from "../auth/active-logins.js";
 import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
 import { CertificateCaller } from "../auth/certificate-caller.js";
@@ -76,6 +76,8 @@ export interface ServingOptions {
    * @defaultValue 3600000
    */
   readonly tokenLifetimeMs?: number;
+  /** @internal */
+  readonly loginRecord?: LoginRecord | undefined;
   /**
    * An additional API to serve on the same port, such as etcd's.
    * @defaultValue none
@@ -180,7 +182,7 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;
-  const logins = new ActiveLogins(() => options.node.auth.state);
+  const logins = new ActiveLogins(() => options.node.auth.state, options.loginRecord);
   const tokens = { clusterId, nowMs: () => realTime.wallMs(), logins };
   const callers = options.callers ?? new Callers(tokens);
   const attempts = options.attempts ?? new Attempts(nowMs);
@@ -230,15 +232,13 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   const setup = { limits, ports, services, http: other?.http, callers, userNamed, onBug };
   const servers = portServers(setup, options.listeners ?? [undefined]);
   const unsubscribe = announceMembers(node, servers);
-  const onAll = async (act: (server: Http2Port) => Promise<void>): Promise<void> => {
-    await Promise.all(servers.map(act));
-  };
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
     if (closed === undefined) {
       unsubscribe();
+      logins.close();
       member.close();
-      closed = onAll((server) => server.close(options.drainTimeoutMs ?? 5_000)).then(() =>
+      closed = onAll(servers, (server) => server.close(options.drainTimeoutMs ?? 5_000)).then(() =>
         relay.close(),
       );
     }
@@ -247,11 +247,16 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   let drained: Promise<void> | undefined;
   const drainClients = (timeoutMs: number): Promise<void> => {
     // GOAWAY comes first, so that clients do not reopen their streams on the same connection.
-    drained ??= closed ?? onAll((server) => server.drainClients(timeoutMs));
+    logins.close();
+    drained ??= closed ?? onAll(servers, (server) => server.drainClients(timeoutMs));
     member.close();
     return drained;
   };
   return { server: servers[0]!, servers, drainClients, close };
+}
+
+async function onAll(servers: readonly Http2Port[], act: (server: Http2Port) => Promise<void>) {
+  await Promise.all(servers.map(act));
 }
 
 /** Tells connected clients of each membership change, until the returned function is called. */

@@ -1,0 +1,33 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Etcd3 } from "etcd3";
+import { expect, it } from "vitest";
+import { ServeBed } from "./serve-bed.js";
+
+it("keeps the watch of an etcd3 client whose login is older than its TTL through a restart", async () => {
+  await using bed = new ServeBed();
+  const { clientUrl, flags } = await bed.member("one");
+  const start = () => bed.start([...flags, "--auth-token-ttl=3"]);
+  const first = await start();
+  await first.auth.addUser("root", { password: "secret-password" });
+  await first.auth.grantRole("root", "root");
+  await first.auth.enable();
+  const auth = { username: "root", password: "secret-password" };
+  const etcd = new Etcd3({ hosts: clientUrl, auth });
+  bed.defer(() => etcd.close());
+  const heard: string[] = [];
+  const watcher = await etcd.watch().key("config").create();
+  watcher.on("put", ({ value }) => heard.push(String(value)));
+  const signedUntilMs = Date.now() + 3_000;
+  const isUsedPastExpiry = async () =>
+    (await etcd.get("config")) === null && Date.now() > signedUntilMs;
+  await expect.poll(isUsedPastExpiry).toBe(true);
+
+  await first.close();
+  const second = await start();
+  await second.client().put("config", "new");
+  await expect.poll(() => heard).toEqual(["new"]);
+
+  const path = join(bed.folder, "one/lock/logins");
+  await expect.poll(() => existsSync(path) && readFileSync(path, "utf8")).toBe("[]");
+});
