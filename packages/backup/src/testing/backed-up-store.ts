@@ -42,6 +42,7 @@ export class BackedUpStore {
   readonly lines: string[] = [];
   readonly machine: KvStateMachine;
   leads = true;
+  isAlone = true;
   author = "aaaaaaaa";
   place = (++stores).toString(16).padStart(8, "0");
   isDamaged = false;
@@ -217,7 +218,7 @@ export class BackedUpStore {
       hasWrites: (after, upTo) => hasWrites(machine, after, upTo),
       isDamaged: () => this.isDamaged,
       leads: () => this.leads,
-      isAlone: () => true,
+      isAlone: () => this.isAlone,
       catchUp: async () => this.#progress(),
       withSnapshot: async (_, use) => {
         if (this.onSnapshot) await this.onSnapshot();

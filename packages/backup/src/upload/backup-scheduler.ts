@@ -5,6 +5,7 @@ import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
 import { BackupTenure, type BackupTenureSetup } from "./backup-tenure.js";
+import { FollowerCheck } from "./follower-check.js";
 import { type AppliedState, WriteTimes } from "./write-times.js";
 
 export interface BackupSchedulerSetup {
@@ -42,6 +43,7 @@ export class BackupScheduler {
   readonly #tenureSetup: BackupTenureSetup;
   readonly #times: WriteTimes;
   #tenure: BackupTenure | undefined;
+  #followerCheck: FollowerCheck | undefined;
   /** From `closing` on, the tenure outlasts the leadership, so that it can upload the last writes. */
   #state: "running" | "closing" | "closed" = "running";
   /** Whether the target has failed, or has been too slow, since the close began. */
@@ -61,9 +63,10 @@ export class BackupScheduler {
   }
 
   report(): BackupReport {
-    return (
-      this.#tenure?.report() ?? { currentAtMs: undefined, failure: undefined, isOverdue: false }
-    );
+    if (this.#tenure !== undefined) return this.#tenure.report();
+    const message = this.#followerCheck?.problem;
+    const conflict = message !== undefined && { conflict: { isFork: false, message } };
+    return { currentAtMs: undefined, failure: undefined, isOverdue: false, ...conflict };
   }
 
   /** Call after entries have been applied. */
@@ -89,7 +92,17 @@ export class BackupScheduler {
   }
 
   tick(): void {
-    if (this.#state === "running") this.#leading()?.tick();
+    if (this.#state !== "running") return;
+    const tenure = this.#leading();
+    tenure?.tick();
+    if (tenure !== undefined || this.#setup.node.isAlone()) return this.#endFollowerCheck();
+    this.#followerCheck ??= new FollowerCheck(this.#tenureSetup);
+    this.#followerCheck.tick(this.#times.last?.revision ?? 0);
+  }
+
+  #endFollowerCheck(): void {
+    this.#followerCheck?.end();
+    this.#followerCheck = undefined;
   }
 
   /**
@@ -158,6 +171,7 @@ export class BackupScheduler {
   abort(): void {
     this.#state = "closed";
     this.#tenure?.end();
+    this.#endFollowerCheck();
   }
 
   #leading(): BackupTenure | undefined {

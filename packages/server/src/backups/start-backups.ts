@@ -82,7 +82,9 @@ export function startBackups(
     // Anyone may ask for the status, and the reason names the bucket or directory.
     if (!node.store.auth.enabled) return report;
     const { failure, conflict } = report;
-    const message = "another store backs up to the same target; the node's log has the details";
+    const message = driver.leads
+      ? "another store backs up to the same target; the node's log has the details"
+      : "this member's target lacks the leader's backups; the node's log has the details";
     return {
       ...report,
       failure: failure && "the node's log has the reason",

@@ -75,7 +75,7 @@ export interface NodeReport {
   readonly peers: readonly PeerReport[];
 }
 
-/** The state of backups. Only the leader takes them, so other nodes have no news. */
+/** The state of backups. Only the leader takes them. Other nodes report at most a `conflict`. */
 export interface BackupReport {
   /**
    * When the backups last matched the store, in Unix milliseconds. `undefined` if no backup is
@@ -93,7 +93,8 @@ export interface BackupReport {
   readonly isOverdue: boolean;
   /**
    * Set if a restore would need a choice, or would bring back another store. `isFork` means that
-   * two copies of this store each have writes that the other lacks. `message` says what to do.
+   * two copies of this store each have writes that the other lacks. A follower sets it if its own
+   * target lacks the leader's backups. `message` says what to do.
    */
   readonly conflict?: { readonly isFork: boolean; readonly message: string };
 }
