@@ -46,6 +46,35 @@ describe("checkHealth", () => {
     await Promise.all(holders);
   });
 
+  it("names a worker whose clock is ahead", async () => {
+    const { engine, client } = await testEngine();
+    queue(client, "trials").work(forever);
+    const workers = () => client.range({ prefix: "_coordination/jobs/trials/live/worker" });
+    await expect.poll(async () => (await workers()).count).toBe(1);
+    expect((await checkHealth(engine)).problems).toEqual([]);
+    const [{ key, value, lease }] = (await workers()).entries;
+    const card = JSON.parse(Buffer.from(value).toString());
+    await client.put(key, JSON.stringify({ ...card, since: card.since + 3_630_000 }), { lease });
+    expect((await checkHealth(engine)).problems).toMatchObject([
+      {
+        severity: "error",
+        message: expect.stringMatching(/clock of a worker .* at least 60 min ahead/),
+      },
+    ]);
+  });
+
+  it.each([
+    { statuses: ["active"], problems: 0 },
+    { statuses: ["active", "readOnly"], problems: 0 },
+    { statuses: ["active", "promotable"], problems: 1 },
+    { statuses: ["active", "active"], problems: 1 },
+    { statuses: ["active", "active", "active"], problems: 0 },
+  ])("has $problems problems with the members $statuses", async ({ statuses, problems }) => {
+    const members = async () => statuses.map((status) => ({ status }));
+    const source = { client: undefined, status: undefined, members, timeoutMs: 5_000 };
+    expect((await readHealth(source)).problems).toHaveLength(problems);
+  });
+
   it("reports failed jobs for an hour, and a schedule that no process has run", async () => {
     const { engine, client } = await testEngine();
     const jobs = queue(client, "broken");

@@ -43,11 +43,13 @@ export async function checkHealth(
 async function healthOf(source: Engine | RemoteClient, timeoutMs: number): Promise<Health> {
   if (isRemote("checkHealth", source)) {
     await using admin = connectAdminLike(source);
-    return await readHealth({ client: source, status: () => admin.status(), timeoutMs });
+    const members = () => source.listMembers();
+    return await readHealth({ client: source, status: () => admin.status(), members, timeoutMs });
   }
   return await readHealth({
     client: source.client(),
     status: () => source.admin.status(),
+    members: () => source.client().listMembers(),
     directory: (source as Engine & Pick<EngineHandle, "directoryAccess">).directoryAccess,
     timeoutMs,
   });

@@ -27,7 +27,7 @@ export type {
   QueueInspector,
 } from "./inspect/queue-inspector.js";
 export { cancelAllIn, startedAttempts } from "./inspect/queue-inspector.js";
-export { readWorkers } from "./inspect/read-workers.js";
+export { readNewestWorker, readWorkers } from "./inspect/read-workers.js";
 export {
   type Capacity,
   capacityReason,

@@ -1,5 +1,5 @@
 /* The rules that turn what was read into problems. */
-import type { NodeReport } from "@d-engine/client";
+import type { MemberInfo, NodeReport } from "@d-engine/client";
 import type { LockInfo, ScheduleInfo } from "@d-engine/coordination";
 import type { Outage } from "@d-engine/coordination/internal";
 import { counted, isFailing, timeText } from "@d-engine/jobs/internal";
@@ -39,6 +39,16 @@ export function nodeProblems(report: NodeReport): Problem[] {
     ...backupProblems(report),
     ...storeProblems(report),
   ];
+}
+
+/** A second machine adds no safety: either both are voters, or the second waits for a third. */
+export function memberProblems(members: readonly MemberInfo[]): Problem[] {
+  return when(
+    members.filter(({ status }) => status !== "readOnly").length === 2,
+    "warning",
+    "node",
+    "A cluster of two machines cannot survive the failure of one. Add a third member.",
+  );
 }
 
 function backupProblems({ backups }: NodeReport): Problem[] {
@@ -207,7 +217,7 @@ export function sentence(text = ""): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (text.endsWith(".") ? "" : ".");
 }
 
-function spanText(ms: number): string {
+export function spanText(ms: number): string {
   if (ms < 120_000) return `${Math.max(0, Math.floor(ms / 1_000))} s`;
   return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 3_600_000)} h`;
 }

@@ -1,15 +1,17 @@
-import type { EngineClient, NodeReport } from "@d-engine/client";
+import type { EngineClient, MemberInfo, NodeReport } from "@d-engine/client";
 import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
 import { listLocks, listSchedules } from "@d-engine/coordination";
 import { dateMsOf, outagesOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { LockDirectory } from "../store/read-processes.js";
+import { readClockProblems } from "./clock-problems.js";
 import type { Health, Problem } from "./health-types.js";
 import { measureQueues } from "./measure-queues.js";
 import {
   contentionOf,
   failingProblems,
   lockProblems,
+  memberProblems,
   nodeProblems,
   outageProblem,
   queueProblems,
@@ -23,6 +25,8 @@ export interface HealthSource {
   readonly client: EngineClient | undefined;
   /** `undefined` if the caller reports on the nodes itself. */
   readonly status: (() => Promise<NodeReport>) | undefined;
+  /** `undefined` if the caller shows the members itself. */
+  readonly members?: () => Promise<readonly MemberInfo[]>;
   /** The data directory, if the caller is on the node's machine. */
   readonly directory?: LockDirectory | undefined;
   /** A blocked host responds to nothing, which is just what an overview has to report. */
@@ -51,12 +55,20 @@ export async function readHealth(source: HealthSource): Promise<Health> {
   };
   const reported = part("node", status?.());
   const lost = directory && reported.then((node) => readSettingProblems(directory, node));
-  const [node, settings, list, schedules, locks] = await Promise.all([
+  const measured = client && measureQueues(client);
+  // A failure to list the queues is reported once, as theirs.
+  const skew = measured?.then(
+    ({ queues }) => readClockProblems(client!, queues),
+    () => [],
+  );
+  const [node, settings, list, schedules, locks, members, clocks] = await Promise.all([
     reported,
     part("settings", lost),
-    part("queues", client && measureQueues(client)),
+    part("queues", measured),
     part("schedules", client && listSchedules(client)),
     part("locks", client && listLocks(client)),
+    part("members", source.members?.()),
+    part("clocks", skew),
   ]);
   for (const [what, one] of Object.entries({ queues: list, schedules, locks }))
     if (one?.more) unchecked.push(`There are too many ${what} to check them all.`);
@@ -68,6 +80,8 @@ export async function readHealth(source: HealthSource): Promise<Health> {
   const now = dateMsOf(client === undefined ? systemClock : AbstractKvClient.clockOf(client));
   problems.push(
     ...(node === undefined ? [] : nodeProblems(node)),
+    ...memberProblems(members ?? []),
+    ...(clocks ?? []),
     ...(settings ?? []),
     ...(client === undefined ? [] : outagesOf(client).map(outageProblem)),
     ...(list?.unreadable ?? []).map(({ kind, name, message }): Problem => {

@@ -1,6 +1,7 @@
 import type { EngineClient, KeyRecord } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
 import {
+  dateMsOf,
   isAccessError,
   isPassing,
   type PartHealth,
@@ -37,6 +38,8 @@ export interface WorkerCard {
   readonly readsJournals?: true;
   /** Set by workers of `queue()` since 0.6.0. */
   readonly undoes?: true;
+  /** When the worker registered, by its own clock. Set since 0.6.0. */
+  readonly since?: number;
   /** The `limiter` of a BullMQ worker. */
   readonly rate?: { readonly max: number; readonly perMs: number };
 }
@@ -164,7 +167,8 @@ export class Presence {
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     const label = this.#clock.dateShiftMs === undefined ? "" : processLabel();
     const id = lease.id + label;
-    const value = card === undefined ? "" : JSON.stringify(card);
+    const since = Math.floor(dateMsOf(this.#clock));
+    const value = card === undefined ? "" : JSON.stringify({ ...card, since });
     const membership = { id, key: prefix + WORKERS + id, value, revision: 0, lease };
     const lost = new Promise<void>((resolve) => {
       const end = (): void => {

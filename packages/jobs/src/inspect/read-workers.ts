@@ -21,3 +21,17 @@ export async function readWorkers(
   });
   return { workers, workerCount: count };
 }
+
+/** Returns the worker whose clock showed the latest time when it registered. */
+export async function readNewestWorker(
+  client: EngineClient,
+  queuePrefix: string,
+): Promise<{ readonly machine: string | undefined; readonly since: number } | undefined> {
+  const prefix = queuePrefix + WORKERS;
+  const { entries } = await client.range({ prefix }, { limit: workersMax });
+  const workers = entries.map(({ key, value }) => {
+    const { since = 0 }: Partial<WorkerCard> = value.length === 0 ? {} : parse(value);
+    return { machine: processOf(textOf(key).slice(prefix.length))?.machine, since };
+  });
+  return workers.sort((a, b) => b.since - a.since)[0];
+}
