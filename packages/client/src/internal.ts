@@ -75,7 +75,7 @@ export {
 } from "./api/kv/standby.js";
 export { checkTtl, expiresAtOf, isTime } from "./api/kv/ttl.js";
 export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
-export { RecipeScope } from "./api/recipe-scope.js";
+export { type ClusterState, RecipeScope } from "./api/recipe-scope.js";
 export { isFull, isStoreFull, RETRY_PAUSE_MAX_MS, retriesAfter } from "./api/retry.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
 export { LazySession, notSent } from "./api/sessions/lazy-session.js";

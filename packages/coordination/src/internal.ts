@@ -10,6 +10,7 @@ export {
   isSkippedByBuild,
 } from "./internal/framework-build.js";
 export { LazySignal } from "./internal/lazy-signal.js";
+export { hasReplica, readReplica } from "./internal/local-reads.js";
 export { type Outage, outagesOf, PartHealth } from "./internal/part-health.js";
 export { isAccessError, isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";

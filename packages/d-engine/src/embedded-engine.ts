@@ -113,7 +113,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     super(driverView(started.node.driver));
     this.#started = started;
     const logger = started.logger === silentLogger ? undefined : started.logger;
-    this.#recipes = new RecipeScope(() => this.#newClient(), { logger });
+    const clusterState = () => this.clusterState;
+    this.#recipes = new RecipeScope(() => this.#newClient(), { logger, clusterState });
     this.#standby = new InProcessStandby(started.node);
     const { clock } = started.node.driver.time;
     this.#date = started.directory === undefined ? TestDate.attach(clock) : undefined;
@@ -310,6 +311,11 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     if (this.#started.directory === undefined) return undefined;
     const { path, system } = this.#started.directory;
     return { path, system, lockDirectory: `${path}/${LOCK_NAME}` };
+  }
+
+  /** @internal */
+  override get hasPeers(): boolean {
+    return !this.#started.node.isOnlyMember;
   }
 
   #newClient(): ForwardingClient {

@@ -1,5 +1,5 @@
 import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import { type ChangeSource, Changes } from "@d-engine/client/internal";
+import { type ChangeSource, Changes, type ClusterState } from "@d-engine/client/internal";
 import type { NodeIdentity } from "@d-engine/core";
 import { type LocalSystem, type NodeState, ProcessRef } from "@d-engine/server";
 import { statusPart } from "@d-engine/server/internal";
@@ -16,11 +16,18 @@ export interface DirectoryAccess {
 /** The API that all running engines share, wherever their node runs and whatever it stores. */
 export abstract class EngineHandle implements AsyncDisposable {
   readonly #node: NodeView;
+  #hasHadLeader: boolean;
   /** Keeps the process alive while a call is waiting on the engine. */
   protected readonly keepAlive = new ProcessRef();
 
   protected constructor(node: NodeView) {
     this.#node = node;
+    this.#hasHadLeader = node.leader.current !== undefined;
+    if (this.#hasHadLeader) return;
+    const unsubscribe = node.leader.subscribe(() => {
+      this.#hasHadLeader = node.leader.current !== undefined;
+      if (this.#hasHadLeader) unsubscribe();
+    });
   }
 
   /** The engine's state: `running` until `close` is called or the engine fails. */
@@ -53,6 +60,24 @@ export abstract class EngineHandle implements AsyncDisposable {
   /** `undefined` if the engine has no data directory. @internal */
   get directoryAccess(): DirectoryAccess | undefined {
     return undefined;
+  }
+
+  /** Whether the cluster has other members. @internal */
+  get hasPeers(): boolean {
+    const { members, learners } = this.#node.membership.current;
+    return members.length + learners.length > 1;
+  }
+
+  /** The voters, as far as this node knows. @internal */
+  get voters(): readonly number[] {
+    return this.#node.membership.current.members;
+  }
+
+  /** @internal */
+  get clusterState(): ClusterState {
+    if (!this.hasPeers) return "alone";
+    if (this.leaderInfo !== undefined) return "led";
+    return this.#hasHadLeader || this.state !== "running" ? "leaderless" : "starting";
   }
 
   /** @internal */

@@ -2,6 +2,12 @@ import { type Clock, EngineError, type Logger } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
 
+/**
+ * `alone` is a node without other members. A member is `starting` until it first knows of a leader, and
+ * `leaderless` whenever it later knows of none, or has stopped.
+ */
+export type ClusterState = "alone" | "starting" | "led" | "leaderless";
+
 /** `timeoutMs` is how long the engine waits for running work. */
 type StopListener = (reason: EngineError, timeoutMs: number) => void;
 
@@ -15,6 +21,7 @@ export class RecipeScope {
   readonly engine: object;
   /** The program's logger, if it has passed one. It never throws. */
   readonly logger: Logger | undefined;
+  readonly clusterState: (() => ClusterState) | undefined;
   readonly #newClient: () => AbstractKvClient;
   readonly #listeners = new BusyMap<unknown, StopListener>();
   #leaseOwner: AbstractKvClient | undefined;
@@ -25,8 +32,13 @@ export class RecipeScope {
 
   constructor(
     newClient: () => AbstractKvClient,
-    { engine, logger }: { readonly engine?: object; readonly logger?: Logger | undefined } = {},
+    {
+      engine,
+      logger,
+      clusterState,
+    }: Partial<Pick<RecipeScope, "engine" | "logger" | "clusterState">> = {},
   ) {
+    this.clusterState = clusterState;
     this.logger = logger;
     this.#newClient = newClient;
     this.engine = engine ?? this;

@@ -2,6 +2,7 @@ import type { KeyRecord } from "@d-engine/client";
 import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { firstMajority } from "../internal/first-majority.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { underLock } from "../internal/scopes.js";
@@ -42,7 +43,8 @@ const checkOnce = declareCall("once", {
 /**
  * Runs `work` once and stores its result permanently under `name`. The first caller runs `work`
  * while the others wait, and all callers get the same result, even after the whole cluster
- * restarts. If `work` rejects, nothing is stored and the next caller runs it.
+ * restarts. If `work` rejects, nothing is stored and the next caller runs it. On a member of a cluster
+ * that has just started, the call first waits until a majority is running.
  *
  * At most one process runs `work` at a time (see `Held` for the exceptions). If that process dies
  * or freezes, another process runs `work` again, so side effects on other systems can happen more
@@ -79,6 +81,8 @@ async function runOnce<T>(
   const check = checkIn("once", options);
   const key = `${recipePrefix("once", name)}result`;
   const decode = ({ value }: KeyRecord): T => checked(check, codec.decode(value));
+  const starting = firstMajority(client, options);
+  if (starting !== undefined) await starting;
   const before = await resultOf(client, key, options);
   if (before !== undefined) return decode(before);
 

@@ -90,11 +90,23 @@ export class Attempt implements Transaction {
   readonly #attached = new Map<string, CommitPart>();
   #isOver = false;
 
-  constructor(client: CoordinationClient, bounds: () => CallOptions, turn: Turn) {
+  /** Only the first attempt may begin with a stale snapshot, so a lagging member still makes progress. */
+  constructor(client: CoordinationClient, bounds: () => CallOptions, turn: Turn, isFirst: boolean) {
     this.#turn = turn;
     this.#client = client;
     this.#bounds = bounds;
-    this.#reads = new SnapshotReads(client, bounds);
+    const oldestRevision = isFirst ? turn.knownRevision : Number.POSITIVE_INFINITY;
+    this.#reads = new SnapshotReads(client, bounds, oldestRevision);
+  }
+
+  /** Whether the reads may be older than the attempt. */
+  get isUnconfirmed(): boolean {
+    return this.#reads.isUnconfirmed;
+  }
+
+  /** See `SnapshotReads.confirm`. */
+  confirm(): Promise<boolean> {
+    return this.#reads.confirm();
   }
 
   /** Whether the attempt must start over, whatever its function did. */
@@ -228,7 +240,7 @@ export class Attempt implements Transaction {
       ),
       ...attached.flatMap((part) => part.then),
     ];
-    if (steps.length === 0) return true;
+    if (steps.length === 0) return !this.isUnconfirmed || (await this.confirm());
     const conditions = [...this.#reads.conditions, ...attached.flatMap((part) => part.if)];
     try {
       return await this.#send(txnParts(conditions, steps));

@@ -8,29 +8,41 @@ import type {
 } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { hasReplica, readReplica } from "../internal/local-reads.js";
 import { after, beyond, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.js";
 
 type Page = Pick<KeyRange, "entries" | "count" | "more">;
 
 const emptyPage: Page = { entries: [], count: 0, more: false };
+/** A confirmation checks this many keys or spans at a time. */
+const checksAtOnceMax = 64;
 
 /**
  * Reads keys at one revision, that of the first read, and turns them into the conditions under which
- * a commit is serializable. The function therefore never sees an inconsistent state, and an attempt
- * that only reads or that throws needs no commit.
+ * a commit is serializable. The function therefore never sees an inconsistent state.
+ *
+ * A member of a cluster reads its own copy, and may take a stale snapshot. The commit's conditions
+ * notice that. An attempt that commits nothing must call `confirm` instead.
  */
 export class SnapshotReads {
   /** Set when the snapshot can no longer be read. The attempt must start over. */
   isStale = false;
+  /** Set if the snapshot may be older than the attempt. */
+  isUnconfirmed = false;
   readonly #client: CoordinationClient;
+  readonly #hasReplica: boolean;
+  readonly #oldestRevision: number;
   readonly #bounds: () => CallOptions;
   readonly #keys = new Map<string, KeyRecord | undefined>();
   readonly #spans: { readonly span: Span; readonly count: number }[] = [];
   #first: Promise<KeyRange> | undefined;
   #revision = 0;
 
-  constructor(client: CoordinationClient, bounds: () => CallOptions) {
+  /** A local snapshot that is older than `oldestRevision` is replaced by a confirmed one. */
+  constructor(client: CoordinationClient, bounds: () => CallOptions, oldestRevision: number) {
     this.#client = client;
+    this.#hasReplica = hasReplica(client);
+    this.#oldestRevision = oldestRevision;
     this.#bounds = bounds;
   }
 
@@ -81,13 +93,40 @@ export class SnapshotReads {
     return [...ofKeys, ...ofSpans];
   }
 
+  /** Resolves to whether all that was read was current at one moment since the attempt began. */
+  async confirm(): Promise<boolean> {
+    if (!this.isUnconfirmed) return true;
+    const [keys, spans] = [[...this.#keys], [...this.#spans]];
+    const any = keys[0] ? bytesOf(keys[0][0]) : spans[0] && selectionOf(spans[0].span);
+    if (any === undefined) return true;
+    const { revision } = await this.#confirmed(any, { countOnly: true });
+    if (revision === this.#revision) return true;
+    const read = (selection: KeySelection, shape: RangeOptions) =>
+      readReplica(this.#client, selection, { ...shape, ...this.#bounds(), revision });
+    const changes = { keysOnly: true, limit: 1, minModRevision: this.#revision + 1 };
+    const checks = [
+      ...keys.map(([name, record]) => async () => {
+        const page = await read(bytesOf(name), { keysOnly: true });
+        return page !== undefined && page.entries[0]?.modRevision === record?.modRevision;
+      }),
+      ...spans.flatMap(({ span, count }) => [
+        async () => (await read(selectionOf(span), { countOnly: true }))?.count === count,
+        async () => (await read(selectionOf(span), changes))?.entries.length === 0,
+      ]),
+    ];
+    while (checks.length > 0) {
+      const results = await Promise.all(checks.splice(0, checksAtOnceMax).map((check) => check()));
+      if (results.includes(false)) return false;
+    }
+    return true;
+  }
+
   async #read(
     keys: KeySelection,
     shape: Pick<RangeOptions, "limit" | "order"> = {},
   ): Promise<Page> {
-    const readNow = () => this.#range(keys, shape);
     if (this.#first === undefined) {
-      this.#first = readNow();
+      this.#first = this.#hasReplica ? this.#begin(keys, shape) : this.#confirmed(keys, shape);
       try {
         const page = await this.#first;
         this.#revision = page.revision;
@@ -99,7 +138,7 @@ export class SnapshotReads {
     }
     const { revision } = await this.#first;
     // Read the present first: a past revision would show keys that have expired in the meantime.
-    const now = await readNow();
+    const now = await this.#range(keys, shape);
     const [record] = now.entries;
     const isOldKey =
       keys instanceof Uint8Array && record !== undefined && record.modRevision <= revision;
@@ -140,7 +179,30 @@ export class SnapshotReads {
     }
   }
 
+  async #begin(keys: KeySelection, shape: RangeOptions): Promise<KeyRange> {
+    const page = await this.#local(keys, shape, this.#oldestRevision);
+    this.isUnconfirmed = page !== undefined;
+    return page ?? (await this.#confirmed(keys, shape));
+  }
+
+  /** Reads at or after the snapshot. */
   #range(keys: KeySelection, shape: RangeOptions): Promise<KeyRange> {
+    if (!this.#hasReplica) return this.#confirmed(keys, shape);
+    const local = this.#local(keys, shape, this.#revision);
+    return local.then((page) => page ?? this.#confirmed(keys, shape));
+  }
+
+  async #local(
+    keys: KeySelection,
+    shape: RangeOptions,
+    oldestRevision: number,
+  ): Promise<KeyRange | undefined> {
+    if (oldestRevision === Number.POSITIVE_INFINITY) return undefined;
+    const page = await readReplica(this.#client, keys, { ...shape, ...this.#bounds() });
+    return page !== undefined && page.revision >= oldestRevision ? page : undefined;
+  }
+
+  #confirmed(keys: KeySelection, shape: RangeOptions): Promise<KeyRange> {
     return this.#client.range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable" });
   }
 

@@ -7,8 +7,9 @@ import {
   isOptions,
   restacked,
 } from "@d-engine/client/internal";
-import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
+import { abortable, checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { isPassing } from "../internal/passing-errors.js";
 import { spread } from "../internal/retry-backoff.js";
 import { underTransaction } from "../internal/scopes.js";
 import { gateOf } from "../promised/start-gate.js";
@@ -50,6 +51,9 @@ const ceilingMs = { first: 2, max: 500 };
  * one that is waiting. It must therefore have no side effects except through `tx`. The retries end
  * after `timeoutMs`, which is 30 seconds by default.
  *
+ * In a cluster, the first attempt reads this machine's copy of the store. If that was out of date,
+ * its result or error is discarded, and `work` runs again.
+ *
  * By default, a transaction may read 10,000 keys and write 10,000 keys; see the setting
  * `txnOperationsMax`. A range counts as two keys, whatever its size.
  *
@@ -90,8 +94,11 @@ export async function transact<T>(
       for (let attempts = 1, delays = 0; ; attempts++) {
         signal?.throwIfAborted();
         turn.beginAttempt();
-        const done = await runAttempt(new Attempt(client, bounds, turn), work, signal);
+        const attempt = new Attempt(client, bounds, turn, attempts === 1);
+        const done = await runAttempt(attempt, work, signal);
         if (done !== undefined) return done.result;
+        // This member may just have lagged, which is no reason to wait or to give up.
+        if (attempt.isUnconfirmed) continue;
         const ceiling = turn.retryNow
           ? 0
           : Math.min(ceilingMs.max, ceilingMs.first * 2 ** delays++);
@@ -120,12 +127,28 @@ async function runAttempt<T>(
     };
     result = await abortable(run(), signal);
   } catch (error) {
-    if (attempt.isStale) return undefined;
-    throw error === signal?.reason ? error : restacked(error);
-  } finally {
     attempt.end();
+    if (attempt.isStale || (await isDueToLag(attempt, error, signal))) return undefined;
+    throw error === signal?.reason ? error : restacked(error);
   }
-  return !attempt.isStale && (await attempt.commit()) ? { result } : undefined;
+  attempt.end();
+  try {
+    return !attempt.isStale && (await attempt.commit()) ? { result } : undefined;
+  } catch (error) {
+    if (await isDueToLag(attempt, error, signal)) return undefined;
+    throw error;
+  }
+}
+
+/** Whether an attempt that has had no effect may have failed only because it read stale data. */
+async function isDueToLag(
+  attempt: Attempt,
+  error: unknown,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (!attempt.isUnconfirmed || signal?.aborted) return false;
+  if (isPassing(error) || (isEngineError(error) && error.outcome === "unknown")) return false;
+  return !(await attempt.confirm());
 }
 
 const conflicts = new WeakMap<CoordinationClient, number>();

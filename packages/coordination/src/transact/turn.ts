@@ -13,7 +13,7 @@ export class Turn {
   /** Whether the leader has made the last commit wait, so that the loop should not back off. */
   retryNow = false;
   readonly #clock: Clock;
-  readonly #owner: number;
+  readonly #owner: Owner;
   readonly #serial: number;
   #startMs = 0;
   /** Set while the leader keeps other transactions waiting for the next commit. */
@@ -22,11 +22,16 @@ export class Turn {
   constructor(client: CoordinationClient) {
     this.#clock = AbstractKvClient.clockOf(client);
     const store = internalsOf(client).storeKey ?? client;
-    const owner = owners.get(store) ?? { id: nextNumber(this.#clock), lastSerial: 0 };
+    const owner = owners.get(store) ?? { id: nextNumber(this.#clock), lastSerial: 0, revision: 0 };
     if (owner.lastSerial === 0) owners.set(store, owner);
     owner.lastSerial = (owner.lastSerial % serialMax) + 1;
-    this.#owner = owner.id;
+    this.#owner = owner;
     this.#serial = owner.lastSerial;
+  }
+
+  /** The revision of this process's latest commit. An attempt that reads an older one may well fail. */
+  get knownRevision(): number {
+    return this.#owner.revision;
   }
 
   /** Call before the first read of each attempt. */
@@ -45,9 +50,10 @@ export class Turn {
     options?: CallOptions,
   ): Promise<TxnResult> {
     const attemptMs = this.#clock.nowMs() - this.#startMs;
-    const claim = { owner: this.#owner, serial: this.#serial, attemptMs };
+    const claim = { owner: this.#owner.id, serial: this.#serial, attemptMs };
     this.#awaited = undefined;
     const result = await client.txn().of(parts, claim).commit(options);
+    this.#owner.revision = Math.max(this.#owner.revision, result.revision);
     this.retryNow = result.retryNow === true;
     if (this.retryNow) this.#awaited = { client, parts };
     return result;
@@ -67,7 +73,13 @@ function canCarryClaim(condition: TxnCondition): boolean {
   return !("value" in condition);
 }
 
-const owners = new WeakMap<object, { readonly id: number; lastSerial: number }>();
+interface Owner {
+  readonly id: number;
+  lastSerial: number;
+  revision: number;
+}
+
+const owners = new WeakMap<object, Owner>();
 const serialMax = 2 ** 30;
 const lastNumbers = new WeakMap<Clock, number>();
 

@@ -97,7 +97,7 @@ export class StoreBed {
       return machine.query(query, answerBytesMax, this.#clusterMs());
     }
     const revision = Math.max(machine.oldestRevision, machine.revision - staleBy, 1);
-    return machine.query({ ...query, revision }, answerBytesMax);
+    return { ...machine.query({ ...query, revision }, answerBytesMax), revision } as KvQueryResult;
   }
 
   watch(spec: WatchSpec): LocalWatch {

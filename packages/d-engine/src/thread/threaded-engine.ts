@@ -58,7 +58,8 @@ export class ThreadedEngine extends EngineProxy implements Engine {
     super(thread);
     this.#thread = thread;
     const logger = config.logger && guardedLogger(config.logger);
-    this.#recipes = new RecipeScope(() => this.#newClient(), { logger });
+    const clusterState = () => this.clusterState;
+    this.#recipes = new RecipeScope(() => this.#newClient(), { logger, clusterState });
     this.#path = resolve(config.dataDir);
     this.#closeTimeoutMs = config.closeTimeoutMs ?? ENGINE_DEFAULTS.closeTimeoutMs;
     this.#standby = new DirectoryStandby({

@@ -1,9 +1,12 @@
+import { hasReplica, readReplica } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
+import { newOrder } from "../core/sortable.js";
 import { addDeduped, countNewDeduped } from "./dedupe.js";
 import { changed, type JobRecord, parseRecord } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { QueueChange } from "./queue-change.js";
+import { parseConfig } from "./queue-config.js";
 
 /** The number of unfinished jobs, which each change reads once. */
 const backlogs = new WeakMap<QueueChange, Promise<number>>();
@@ -34,12 +37,16 @@ export async function addJobs(
   jobs: readonly PreparedJob[],
 ): Promise<AddResult[]> {
   change.mayEvict = true;
+  const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
+  if (change.isShared && unnamed.length === jobs.length && hasReplica(change.store.client)) {
+    const added = await addUnconfirmed(change, jobs);
+    if (added !== undefined) return added;
+  }
   const [free, deduped] = await Promise.all([
     freeIds(change, jobs),
     countNewDeduped(change, jobs),
     checkRoom(change, 0),
   ]);
-  const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
   await checkRoom(change, free.size + deduped + unnamed.length);
   const results: AddResult[] = [];
   for (const job of jobs) {
@@ -54,6 +61,36 @@ export async function addJobs(
     }
   }
   return results;
+}
+
+/** What this machine's copy says about a queue's capacity. Each change reads it once. */
+const localViews = new WeakMap<QueueChange, ReturnType<typeof readLocalView>>();
+
+async function readLocalView({ store: { client, keys } }: QueueChange) {
+  const [config, open] = await Promise.all([
+    readReplica(client, keys.config),
+    readReplica(client, { prefix: keys.open }, { countOnly: true }),
+  ]);
+  if (config === undefined || open === undefined) return undefined;
+  const { jobsMax } = parseConfig(config.entries[0]?.value);
+  return { capacity: jobsMax - open.count, revision: config.revision };
+}
+
+/**
+ * Adds jobs without asking other members, unless the queue seems full. The stale revision only makes
+ * their ids unique. They get their places when the user's transaction commits.
+ */
+async function addUnconfirmed(
+  change: QueueChange,
+  jobs: readonly PreparedJob[],
+): Promise<AddResult[] | undefined> {
+  if (!localViews.has(change)) localViews.set(change, readLocalView(change));
+  const view = await localViews.get(change);
+  if (view === undefined || change.added.size + jobs.length > view.capacity) return undefined;
+  return jobs.map(({ record, json }) => {
+    const id = newOrder(change.store.clock, view.revision);
+    return { id: change.insert(id, record, json), added: true };
+  });
 }
 
 /** Returns the given ids that are free, each with the finished job that still has it, if any. */

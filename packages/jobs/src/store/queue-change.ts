@@ -92,6 +92,7 @@ export class QueueChange {
     const { store } = this;
     this.#jobs ??= new Map();
     const jobs = this.#jobs;
+    if (this.#basis === undefined && this.added.has(id)) await this.basis();
     if (this.added.has(id)) return { id, record: this.added.get(id)! };
     if (jobs.has(id)) return jobs.get(id);
     const [jobKey, activeKey] = [store.keys.job(id), store.keys.active(id)];
@@ -467,7 +468,7 @@ export class QueueChange {
     return await this.#reading;
   }
 
-  /** `load` and `add` have read the basis by the time that a job is moved. */
+  /** `load` and `seal` have read the basis by the time that a job is moved. */
   get known(): Basis {
     return this.#basis!;
   }
