@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { ROOT } from "@d-engine/harness";
 import { Prng } from "@d-engine/simulator/internal";
-import type { AppProcess } from "./app-process.js";
+import { AppProcess } from "./app-process.js";
 import { inflict } from "./faults.js";
 import type { Fault, Plan, Program } from "./plan.js";
 import { Scene } from "./scene.js";
@@ -50,6 +50,14 @@ export class Stage implements Disposable {
   async start(settings: Program["settings"] = {}): Promise<AppProcess> {
     const process = this.#supervisor.spawn({ settings, tasks: [], startMs: 0 }, () => undefined);
     await this.until(() => process.state !== "starting");
+    return process;
+  }
+
+  /** Starts a process in a directory of its own choice. Nothing replaces it when it ends. */
+  startIn(dataDir: string, settings: Program["settings"]): AppProcess {
+    const program = { settings, tasks: [], startMs: 0 };
+    const process = new AppProcess(this.scene, this.machine.spawn(), program);
+    process.start(LIB, dataDir, () => undefined);
     return process;
   }
 

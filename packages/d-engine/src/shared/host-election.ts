@@ -2,7 +2,6 @@ import { resolve } from "node:path";
 import type { Lease } from "@d-engine/client";
 import type { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError, type Logger, silentLogger, sleep } from "@d-engine/core";
-import { isResourceShortage } from "@d-engine/core/internal";
 import {
   type GuestLink,
   guardedLogger,
@@ -28,6 +27,7 @@ import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
 import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
+import { HostFailures } from "./host-failures.js";
 import { HostProbe } from "./host-probe.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
@@ -64,17 +64,6 @@ const takeoverStaggerMs = 25;
 const temporaryDelayMs = 300;
 /** How long a process leaves the directory to one that takes precedence. */
 const precedenceMs = 2_000;
-/** The last host releases its ports only after the directory, so a successor tries this often. */
-const bindAttemptsMax = 10;
-/** A process gives up once the same page file has stopped its engine this often. */
-const failedReadsMax = 3;
-/** Errors that a retry cannot fix. */
-const permanent: ReadonlySet<string> = new Set([
-  "DATA_CORRUPTION",
-  "DATA_DIR_LOST",
-  "INVALID_REQUEST",
-  "STORAGE_PERMISSION_DENIED",
-]);
 
 /**
  * Decides whether this process hosts the engine for a shared directory or connects to another
@@ -93,6 +82,8 @@ export class HostElection implements SharedSurroundings {
   /** Both are set once the host's status is known, before the first client is made. */
   standby: DirectoryStandby | undefined;
   takeover: Takeover | undefined;
+  /** Whether the host has reported that its cluster has no leader. */
+  lacksLeader: (() => boolean) | undefined;
   /** Why this process last failed to take over, even if another one has done so since. */
   hostingError: unknown;
   readonly #config: HostElectionConfig;
@@ -118,9 +109,7 @@ export class HostElection implements SharedSurroundings {
   #lastError: unknown;
   /** Set while the node is a cluster member that this process could not put on the network. */
   #unfit: EngineError | undefined;
-  #failedBinds = 0;
-  /** How often each page file has stopped this process's engine. */
-  readonly #failedReads = new Map<string, number>();
+  readonly #failures: HostFailures;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenHost: HiddenHost | undefined;
   /** The connection that all clients share, opened for the first one or by `prepare`. */
@@ -131,6 +120,7 @@ export class HostElection implements SharedSurroundings {
     this.#config = config;
     this.#deps = deps;
     this.#keepAlive = new ProcessRef(deps.clock);
+    this.#failures = new HostFailures(deps.clock);
     this.#newHost = new NewHost(this.host, deps.clock);
     this.exactlyOnce = config.exactlyOnce ?? true;
     this.#joined = new JoinedDirectory(resolve(config.dataDir), deps, (error) => this.#stop(error));
@@ -166,6 +156,10 @@ export class HostElection implements SharedSurroundings {
 
   get hosted(): AbstractKvClient | undefined {
     return this.#hosted;
+  }
+
+  get hostsMember(): boolean {
+    return this.#engine?.hasPeers === true;
   }
 
   /** The engine, if this process is currently the host. */
@@ -235,6 +229,8 @@ export class HostElection implements SharedSurroundings {
   get hostState(): HostState {
     const successor = this.takeover?.successor;
     if (successor !== undefined) return { kind: "takingOver", successor };
+    const isResponding = this.host.isPresent && this.host.current?.isSilent !== true;
+    if (isResponding && this.lacksLeader?.()) return { kind: "leaderless" };
     if (this.host.isPresent) return { kind: "present", host: this.#lastHost };
     return { kind: "absent", last: this.#lastHost, failure: this.#unfit ?? this.#lastError };
   }
@@ -308,29 +304,10 @@ export class HostElection implements SharedSurroundings {
       } catch (thrown) {
         if (this.isLost() || this.isClosed) return;
         const error = errnoOf(thrown) ? storageError("sharing", this.#joined.path, thrown) : thrown;
-        if (!this.#hasServed || this.#isPermanent(thrown)) throw error;
+        if (!this.#hasServed || this.#failures.isPermanent(thrown)) throw error;
         await this.#retryAfter(error);
       }
     }
-  }
-
-  #isPermanent(error: unknown): boolean {
-    if (!isEngineError(error) || isResourceShortage(error)) return false;
-    if (error.code === "INVALID_ADDRESS") return ++this.#failedBinds >= bindAttemptsMax;
-    return permanent.has(error.code);
-  }
-
-  /** Whether the engine would start again, only to stop with the same failure. */
-  #wouldRecur(failure: Error | undefined): boolean {
-    if (!isEngineError(failure) || isResourceShortage(failure)) return false;
-    const { code, message } = failure;
-    if (code !== "STORAGE_IO_ERROR") return code === "DATA_DIR_LOST" || code === "DATA_CORRUPTION";
-    // A bad sector fails every scrub. The error may come from a thread, which keeps only its text.
-    const file = /\d+\.pages\b/.exec(message)?.[0];
-    if (file === undefined) return false;
-    const count = (this.#failedReads.get(file) ?? 0) + 1;
-    this.#failedReads.set(file, count);
-    return count >= failedReadsMax;
   }
 
   async #retryAfter(error: unknown): Promise<void> {
@@ -356,7 +333,7 @@ export class HostElection implements SharedSurroundings {
       if (!this.#hasServed && (await isHostRemote(directory))) throw error;
       return await this.#visit(directory);
     }
-    if (this.#wouldRecur(failure)) this.#stop(failure);
+    if (this.#failures.wouldRecur(failure)) this.#stop(failure);
     if (this.isClosed) return;
     await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
   }
@@ -524,7 +501,7 @@ export class HostElection implements SharedSurroundings {
     this.#joined.introduce(this.#mayHost);
     this.#lastHost = host;
     this.#lastError = undefined;
-    this.#failedBinds = 0;
+    this.#failures.served();
     this.#hiddenHost = undefined;
     this.#silent ??= new SilentHost({
       host: this.host,

@@ -18,7 +18,8 @@ interface OpenDirectory {
 
 /** One `SharedEngine`'s use of a directory. The directory closes when the last user leaves. */
 export interface DirectoryUse extends OpenDirectory {
-  readonly leave: () => Promise<void>;
+  /** If this is the last user, the directory closes after `beforeClose`, which must not reject. */
+  readonly leave: (beforeClose?: () => Promise<void> | undefined) => Promise<void>;
 }
 
 interface Entry {
@@ -38,8 +39,10 @@ export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> 
   entry.users += 1;
   const opened = await entry.opening;
   const stopComparing = opened.lostSettings.watch(config);
-  const leave = async (): Promise<void> => {
+  const leave: DirectoryUse["leave"] = async (beforeClose) => {
     stopComparing();
+    const pending = entry.users === 1 ? beforeClose?.() : undefined;
+    if (pending !== undefined) await pending;
     entry.users -= 1;
     if (entry.users > 0) return;
     entry.isOver = true;
@@ -84,6 +87,8 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
     (status.current.marksAlone === true && isMarkedAlone(lockDirectory));
   const takeover = followTakeovers(election, cannotLoseLeases);
   election.takeover = takeover;
+  election.lacksLeader = () =>
+    status.current.leader === undefined && (election.hostsMember || !isAlone(status.current));
   const isHonored = (): boolean =>
     status.current.readsRenewalFiles === true && isAlone(status.current);
   election.standby = new DirectoryStandby({

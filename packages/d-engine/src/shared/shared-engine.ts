@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import type { EngineClient, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type AbstractKvClient, Changes, RecipeScope, traced } from "@d-engine/client/internal";
 import type { EngineError } from "@d-engine/core";
@@ -10,6 +11,7 @@ import { EngineProxy } from "../engine-proxy.js";
 import { explainLimit, limitsOf } from "../limits-in-force.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
 import type { WaitReadyOptions } from "../wait-ready.js";
+import { ClusterStop } from "./cluster-stop.js";
 import type { HostElection } from "./host-election.js";
 import type { HostInfo } from "./host-source.js";
 import type { HostStatus } from "./host-status.js";
@@ -37,8 +39,8 @@ export interface SharedConfig extends EngineConfig {
    */
   readonly localReads?: boolean;
   /**
-   * Whether a guest resends the writes that were in flight when the host died. Each write is still
-   * applied exactly once. With `false`, such a write rejects with `OUTCOME_UNKNOWN`.
+   * Whether writes that were in flight when the host or the leader died are resent. Each write is
+   * still applied exactly once. With `false`, such a write rejects with `OUTCOME_UNKNOWN`.
    * @defaultValue true
    */
   readonly exactlyOnce?: boolean;
@@ -57,7 +59,7 @@ export class SharedEngine extends EngineProxy implements Engine {
   readonly #status: HostStatus;
   readonly #recipes: RecipeScope;
   readonly #config: SharedConfig;
-  readonly #leave: () => Promise<void>;
+  readonly #leave: DirectoryUse["leave"];
   #closed: Promise<void> | undefined;
   #hasLeft = false;
 
@@ -69,7 +71,12 @@ export class SharedEngine extends EngineProxy implements Engine {
     this.#config = config;
     const given = election.config.logger ?? config.logger;
     const logger = given && guardedLogger(given);
-    this.#recipes = new RecipeScope(() => this.#newClient(), { engine: election, logger });
+    const clusterState = () => this.clusterState;
+    this.#recipes = new RecipeScope(() => this.#newClient(), {
+      engine: election,
+      logger,
+      clusterState,
+    });
   }
 
   /**
@@ -114,6 +121,11 @@ export class SharedEngine extends EngineProxy implements Engine {
     if (directory === undefined) return undefined;
     const { ref, lockDirectory, system } = directory;
     return { path: ref.realPath, lockDirectory, system };
+  }
+
+  /** @internal */
+  override get hasPeers(): boolean {
+    return this.#election.engine?.hasPeers ?? super.hasPeers;
   }
 
   #newClient(): AbstractKvClient {
@@ -169,8 +181,9 @@ export class SharedEngine extends EngineProxy implements Engine {
 
   /**
    * Stops the recipes that use this engine (see `Engine.close`) and closes it in this process. A
-   * host first finishes in-flight calls, then another process takes over. Safe to call more than
-   * once. Never rejects.
+   * host first finishes in-flight calls, then another process takes over. A member of a cluster stays
+   * while other machines that are stopping finish their jobs, within `closeTimeoutMs`. Safe to call
+   * more than once. Never rejects.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -179,9 +192,23 @@ export class SharedEngine extends EngineProxy implements Engine {
 
   async #close(): Promise<void> {
     const { closeTimeoutMs = ENGINE_DEFAULTS.closeTimeoutMs } = this.#config;
+    const stop = this.clusterState === "led" ? this.#clusterStop(closeTimeoutMs) : undefined;
     const stopping = this.#recipes.stop(nodeClock, closeTimeoutMs);
-    if (stopping !== undefined) await stopping;
-    await this.#leave();
+    if (stopping !== undefined) await (stop?.during(stopping) ?? stopping);
+    await this.#leave(() => (this.#election.engine === undefined ? undefined : stop?.stay()));
     this.#hasLeft = true;
+  }
+
+  #clusterStop(closeTimeoutMs: number): ClusterStop {
+    return new ClusterStop({
+      client: this.#newClient(),
+      clock: nodeClock,
+      logger: this.#election.logger,
+      nodeId: this.identity.nodeId,
+      name: randomUUID(),
+      closeTimeoutMs,
+      voters: () => (this.#election.engine ?? this).voters,
+      hasLeader: () => this.leaderInfo !== undefined,
+    });
   }
 }

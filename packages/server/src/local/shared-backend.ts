@@ -42,8 +42,8 @@ export interface SharedSurroundings {
   /** The error that stopped the engine, if it failed. */
   readonly failure?: EngineError | undefined;
   readonly exactlyOnce: boolean;
-  /** Whether this process serves other machines when it is the host. @internal */
-  readonly listens?: boolean;
+  /** See `WriteRoute.hostsMember`. @internal */
+  readonly hostsMember?: boolean;
   readonly link?: Pick<GuestLink, "controlCaller">;
   /** @internal */
   readonly standby?: Standby | undefined;

@@ -38,8 +38,7 @@ export class SharedClient extends PrimaryClient {
     super(backend);
     this.#engine = engine;
     this.#backend = this.writeOrder = backend;
-    // A host forwards its writes to the leader of its cluster without a session.
-    this.writesExactlyOnce = engine.exactlyOnce && engine.listens !== true;
+    this.writesExactlyOnce = engine.exactlyOnce;
     this.standby = connection.standby = engine.standby;
     connection.onSession ??= sessionHolder(engine);
     this.#release = async () => {

@@ -23,6 +23,8 @@ import { WaitingWrites } from "./waiting-writes.js";
 export interface WriteRoute {
   /** A client of the in-process engine, while this process is the host. */
   readonly hosted: AbstractKvClient | undefined;
+  /** Whether that engine is a member of a cluster, so that the response to a write can be lost. */
+  readonly hostsMember?: boolean;
   readonly isClosed: boolean;
   readonly exactlyOnce: boolean;
 }
@@ -97,6 +99,7 @@ export class WriteQueue {
     if (this.#waiting.length > 0 || this.#state !== "sending") return 0;
     if (host === this.#closedHost || this.#strayOrder > 0) return 0;
     if (this.#inFlight > 0 && host !== this.#target) return 0;
+    if (this.#setup.engine.hostsMember && this.#setup.engine.exactlyOnce) return 0;
     this.#target = host;
     this.#inFlight += 1;
     return ++this.#lastOrder;
@@ -219,8 +222,10 @@ export class WriteQueue {
     const isAlone = host === undefined && this.#failure !== undefined;
     if (this.#inFlight > 0 && (isAlone || host !== this.#target)) return false;
     // If a write outside the session were lost, an earlier one in it could not be sent again.
-    const isInSession =
-      host === undefined ? write.needsSession || this.#sessionWrites > 0 : write.isReserved;
+    const mayBeLost = host === undefined || engine.hostsMember === true;
+    const isInSession = mayBeLost
+      ? write.needsSession || this.#sessionWrites > 0
+      : write.isReserved;
     const isFull = this.#sent.length >= sentMax.writes || this.#sentBytes >= sentMax.bytes;
     if (isFull && (isInSession || host === undefined)) return false;
     const session = isInSession ? sessions.acquire() : undefined;

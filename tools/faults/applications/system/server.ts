@@ -19,6 +19,8 @@ export class SimulatedServer extends EventEmitter {
   readonly #handle: Handle;
   readonly #backlog = new Set<SimulatedSocket>();
   #connections = 0;
+  /** A server tells its TCP connections apart by their ports. */
+  #lastRemotePort = 32_768;
   #address: Address = {};
   #unbind: (() => void) | undefined;
   readonly #abandon = (): void => this.#stop();
@@ -76,6 +78,8 @@ export class SimulatedServer extends EventEmitter {
     const { platform, backlog } = process.machine.traits;
     if (this.#backlog.size >= backlog) return platform === "linux" ? "EAGAIN" : "ECONNREFUSED";
     const socket = new SimulatedSocket(this.#thread);
+    if (this.#address.port !== undefined)
+      Object.assign(socket, { remoteAddress: "127.0.0.1", remotePort: ++this.#lastRemotePort });
     SimulatedSocket.join(client, socket);
     this.#backlog.add(socket);
     this.#thread.deliver(atMs + process.wakeUpMs(), () => this.#accept(socket));
