@@ -24,7 +24,7 @@ export function nodeClient(node: KvNode, security: Security, timeoutMs: number):
 const peerClients = new WeakMap<KvNode, RemoteClient>();
 
 /** All clients of a node forward through one set of connections, which closes with the node. */
-function sharedPeersOf(node: KvNode, security: Security): RemoteClient {
+export function sharedPeersOf(node: KvNode, security: Security): RemoteClient {
   const known = peerClients.get(node);
   if (known !== undefined) return known;
   const options = { ...peerOptions(node, security), callsInFlightMax: QUEUE_LIMITS.callsMax };

@@ -1,4 +1,4 @@
-import type { KeyValue, ReadOptions } from "@d-engine/client";
+import type { EngineClient, KeyValue, ReadOptions } from "@d-engine/client";
 import type { EncodingClient } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import type { CancelSignal, Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
@@ -19,6 +19,8 @@ import type {
 import type { NodeAuth } from "../kv-node/node-auth.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { LeaderLink } from "./leader-link.js";
+import { lagOf, leaderRevision } from "./member-lag.js";
+import { RelayedWatch } from "./relayed-watch.js";
 import { WriteLane } from "./write-lane.js";
 
 /**
@@ -28,13 +30,16 @@ import { WriteLane } from "./write-lane.js";
 export class ForwardingNode implements LocalNode {
   readonly #node: KvNode;
   readonly #link: LeaderLink<EncodingClient>;
+  readonly #peers: (() => EngineClient) | undefined;
   readonly #lanes = new WeakMap<object, WriteLane>();
 
   /**
    * `client` has the privileges of the embedding program, so only that program may call this node.
+   * With `peers`, reads and watches go to the other members while this node is behind.
    */
-  constructor(node: KvNode, client: EncodingClient, clock: Clock) {
+  constructor(node: KvNode, client: EncodingClient, clock: Clock, peers?: () => EngineClient) {
     this.#node = node;
+    this.#peers = peers;
     const { requestTimeoutMs: timeoutMs } = node.driver.options;
     this.#link = new LeaderLink({ node, clock, timeoutMs, connect: () => client });
   }
@@ -97,8 +102,10 @@ export class ForwardingNode implements LocalNode {
     keys: readonly Uint8Array[],
     options: ReadRequestOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    return this.#orForward(this.#node.read(keys, options), options, (client, bounds) =>
-      client.getMulti(keys, bounds),
+    return this.#read(
+      () => this.#node.read(keys, options),
+      options,
+      (client, bounds) => client.getMulti(keys, bounds),
     );
   }
 
@@ -106,19 +113,27 @@ export class ForwardingNode implements LocalNode {
     prefix: Uint8Array,
     options: ScanRequestOptions = {},
   ): Promise<{ readonly entries: readonly KeyValue[]; readonly revision: number }> {
-    return this.#orForward(this.#node.scan(prefix, options), options, (client, bounds) =>
-      client.scanPrefix(prefix, bounds),
+    return this.#read(
+      () => this.#node.scan(prefix, options),
+      options,
+      (client, bounds) => client.scanPrefix(prefix, bounds),
     );
   }
 
   query(query: Uint8Array | KvQuery, options: QueryRequestOptions = {}): Promise<KvQueryResult> {
-    return this.#orForward(this.#node.query(query, options), options, (client, bounds) =>
-      client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
+    return this.#read(
+      () => this.#node.query(query, options),
+      options,
+      (client, bounds) =>
+        client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
     );
   }
 
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch {
-    return this.#node.watch(spec, options);
+    const [node, peers] = [this.#node, this.#peers];
+    if (peers === undefined || node.isOnlyMember) return node.watch(spec, options);
+    const openLocal = (from: WatchSpec) => node.watch(from, options);
+    return new RelayedWatch(spec, { lag: lagOf(node), openLocal, peers });
   }
 
   #newLane(origin: object): WriteLane {
@@ -127,19 +142,39 @@ export class ForwardingNode implements LocalNode {
     return lane;
   }
 
+  #read<T>(
+    here: () => Promise<T>,
+    options: DeadlineOptions & ReadRequestOptions,
+    there: (client: EncodingClient, bounds: ReadOptions) => Promise<T>,
+  ): Promise<T> {
+    const [node, peers] = [this.#node, this.#peers];
+    if (peers === undefined || node.isOnlyMember || node.driver.leads || node.isEventual(options))
+      return this.#orForward(here(), options, there);
+    const lag = lagOf(node);
+    const forward = () => this.#link.forward(there, boundsOf(options));
+    if (lag.isBehind) return forward();
+    return lag.read(this.#orForward(here(), options, there), forward, () =>
+      leaderRevision(peers()),
+    );
+  }
+
   #orForward<T>(
     here: Promise<T>,
     options: DeadlineOptions & ReadRequestOptions,
     there: (client: EncodingClient, bounds: ReadOptions) => Promise<T>,
   ): Promise<T> {
     if (this.#node.isOnlyMember) return here;
-    const { timeoutMs, signal, consistency } = options;
-    return this.#link.atLeader(() => here, there, {
-      ...(timeoutMs !== undefined && { timeoutMs }),
-      ...(signal instanceof AbortSignal && { signal }),
-      ...(consistency !== undefined && { consistency }),
-    });
+    return this.#link.atLeader(() => here, there, boundsOf(options));
   }
+}
+
+function boundsOf(options: DeadlineOptions & ReadRequestOptions): ReadOptions {
+  const { timeoutMs, signal, consistency } = options;
+  return {
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(signal instanceof AbortSignal && { signal }),
+    ...(consistency !== undefined && { consistency }),
+  };
 }
 
 function asIs(outcome: WriteOutcome): WriteOutcome {

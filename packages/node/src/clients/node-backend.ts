@@ -34,6 +34,7 @@ import { BackpressureQueue } from "./backpressure-queue.js";
 import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
 import type { Forwarded, LeaderLink } from "./leader-link.js";
 import { LongTasks } from "./long-tasks.js";
+import { lagOf, leaderRevision, type MemberLag } from "./member-lag.js";
 import { ProcessRef } from "./process-ref.js";
 import { queueOf, WriteLane } from "./write-lane.js";
 
@@ -50,6 +51,7 @@ export class NodeBackend implements Backend {
   readonly clock: Clock;
   readonly #node: KvNode;
   readonly #link: LeaderLink<EncodingClient> | undefined;
+  readonly #lag: MemberLag;
   readonly #copies = new Slab();
   readonly #keepAlive: ProcessRef;
   readonly #watched: WatchedNode;
@@ -60,6 +62,7 @@ export class NodeBackend implements Backend {
   constructor(node: KvNode, link?: LeaderLink<EncodingClient>) {
     this.#node = node;
     this.#link = link;
+    this.#lag = lagOf(node);
     this.clock = node.driver.time.clock;
     this.#keepAlive = new ProcessRef(this.clock);
     const queue = queueOf(node, this.#keepAlive);
@@ -83,10 +86,14 @@ export class NodeBackend implements Backend {
       return this.#writeHere(command, finishHere, options);
     // Validate before forwarding. Commands that need a timestamp are left to the leader.
     if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
+    const noteAndFinish = (outcome: KvWriteOutcome): T => {
+      this.#lag.note(outcome.revision ?? 0);
+      return finish(outcome);
+    };
     return this.#atLeader(
       this.#link,
       () => this.#writeHere(command, finishHere, options),
-      (peers, rest) => peers.write(command, finish, rest),
+      (peers, rest) => peers.write(command, noteAndFinish, rest),
       options,
     );
   }
@@ -192,7 +199,7 @@ export class NodeBackend implements Backend {
   }
 
   /**
-   * Any node can serve a linearizable read. Only the leader can serve a lease read, or remove the
+   * Any node that keeps up can serve a linearizable read. Only the leader can serve a lease read, or remove the
    * expired keys of a read ahead of a backlog.
    */
   #read<T>(
@@ -203,9 +210,15 @@ export class NodeBackend implements Backend {
     const link = this.#link;
     const level = this.#levelOf(options);
     if (link === undefined || level === "eventual" || this.#node.isOnlyMember) return here();
-    if (level === "lease" || this.#node.hasExpiryBacklog)
+    if (level === "lease" || this.#node.hasExpiryBacklog || this.#lag.isBehind)
       return this.#atLeader(link, here, there, options);
-    return link.atLeader(here, there, options);
+    const local = link.atLeader(here, there, options);
+    if (this.#node.driver.leads) return local;
+    return this.#lag.read(
+      local,
+      () => link.forward(there, options),
+      () => link.forward(leaderRevision, undefined),
+    );
   }
 
   /** A follower forwards at once. A closed node tries the call, to report its own error. */

@@ -3,7 +3,7 @@ import { ForwardingNode } from "@d-engine/node";
 import { localSystem, nodeClock } from "@d-engine/storage";
 import { LOCK_NAME } from "@d-engine/storage/internal";
 import type { ControlPort } from "../control/control-calls.js";
-import { nodeClient } from "../node-client.js";
+import { nodeClient, sharedPeersOf } from "../node-client.js";
 import type { StartedKvNode } from "../started-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
 import { LocalPort } from "./local-port.js";
@@ -33,7 +33,7 @@ export async function openLocalPort(
   const isAlone = (): boolean => node.isOnlyMember;
   const guests = new DeadGuests({ lockDirectory, revoke, isAlone, logger, system });
   const port = new LocalPort({
-    node: new ForwardingNode(node, client, nodeClock),
+    node: new ForwardingNode(node, client, nodeClock, () => sharedPeersOf(node, security)),
     admin: node.driver,
     ports,
     lockDirectory,
