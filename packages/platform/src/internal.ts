@@ -1,7 +1,7 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 
 export type { Priority } from "./threads/call-thread.js";
-export { decompress, scrypt } from "./threads/compute.js";
+export { decompress, gzip, scrypt } from "./threads/compute.js";
 export { DiskSpeed } from "./threads/disk-speed.js";
 export {
   blockingWrites,

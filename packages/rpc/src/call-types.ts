@@ -31,6 +31,8 @@ export interface CallStart {
    * @defaultValue false
    */
   readonly isGathered?: boolean;
+  /** Whether long messages are compressed, in both directions, if the server offers that too. */
+  readonly offersCompression?: boolean;
   /** Called with the response headers once the server accepts the call. */
   readonly greeted?: ((headers: ReceivedHeaders) => void) | undefined;
 }
@@ -44,8 +46,11 @@ export interface CallListener {
 
 /** A bidirectional streaming call. @internal */
 export interface OpenCall {
-  /** `taken` is called once the message has been handed to the connection. */
-  send(message: Uint8Array, taken?: () => void): void;
+  /**
+   * `taken` is called once the message has been handed to the connection. For `mayCompress`, see
+   * `offersCompression`. Such a call may be half-closed only after its last message was taken.
+   */
+  send(message: Uint8Array, taken?: () => void, mayCompress?: boolean): void;
   /** Half-closes the call. The server ends it after responding. */
   end(): void;
   /** Cancels the call. Idempotent. */

@@ -95,6 +95,8 @@ export interface ServedCall extends ServedRequest {
    * have logged an entry under larger limits.
    */
   acceptAnySize?(): void;
+  /** Compresses long messages from now on, if the caller has offered that. Send one at a time. */
+  compress?(): void;
   /** Pauses or resumes receiving, which applies backpressure to the caller. */
   setPaused(paused: boolean): void;
   /** Ends the call after pending messages, mapping `error` as `ServeUnary` does. Idempotent. */

@@ -28,6 +28,11 @@ export function decompress(
   return compute("zlib", name, [exact(input), options]);
 }
 
+/** Like `zlib.gzip` at its fastest level, but does not wait for the pool of Node.js. */
+export function gzip(input: Uint8Array): Promise<Buffer> {
+  return compute("zlib", "gzip", [exact(input), { level: 1, chunkSize: 256 * 1024 }]);
+}
+
 /** Sending a view to a thread would copy its whole buffer. */
 function exact(view: Uint8Array): Uint8Array {
   return view.length === view.buffer.byteLength ? view : new Uint8Array(view);

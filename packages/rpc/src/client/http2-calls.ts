@@ -116,7 +116,7 @@ export class Http2Calls implements CallChannel, CallOwner {
     const call = new OutgoingCall(this, start, listener, streamedBytesMax);
     this.again(call);
     return {
-      send: (message, taken) => call.send(message, taken),
+      send: (message, taken, mayCompress) => call.send(message, taken, false, mayCompress),
       end: () => call.endInput(),
       cancel: () => call.cancel(),
       pause: () => call.setPaused(true),

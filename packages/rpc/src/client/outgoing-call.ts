@@ -1,6 +1,7 @@
 import { realTime, type Timer, timerMsMax } from "@d-engine/core";
 import { CALL_STATUS } from "../call-status.js";
 import type { CallEnd, CallListener, CallStart } from "../call-types.js";
+import { COMPRESSION_HEADER, Compressor } from "../http2/compressor.js";
 import { H2_CODE } from "../http2/frame-types.js";
 import type { HeaderFields } from "../http2/header-encoder.js";
 import type { HeaderList } from "../http2/header-list.js";
@@ -23,6 +24,7 @@ export interface CallOwner {
 interface BufferedMessage {
   readonly message: Uint8Array;
   readonly isLast: boolean;
+  readonly mayCompress: boolean;
   taken: (() => void) | undefined;
 }
 
@@ -41,6 +43,7 @@ export class OutgoingCall implements StreamListener {
   #timer: Timer | undefined;
   #stream: Http2Stream | undefined;
   #reader: MessageReader | undefined;
+  #compressor: Compressor | undefined;
   /** Sent messages, kept for a transparent retry until the server responds. */
   #buffered: BufferedMessage[] | undefined = [];
   #bufferedBytes = 0;
@@ -94,10 +97,10 @@ export class OutgoingCall implements StreamListener {
   }
 
   /** `isLast` half-closes the call. */
-  send(message: Uint8Array, taken?: () => void, isLast = false): void {
+  send(message: Uint8Array, taken?: () => void, isLast = false, mayCompress = false): void {
     if (this.#isOver || this.#isHalfClosed) return;
     this.#isHalfClosed = isLast;
-    const entry: BufferedMessage = { message, isLast, taken };
+    const entry: BufferedMessage = { message, isLast, mayCompress, taken };
     this.#bufferedBytes += message.length;
     // Always buffer while there is no stream yet.
     if (this.#bufferedBytes > keptBytesMax && this.#stream !== undefined)
@@ -141,6 +144,8 @@ export class OutgoingCall implements StreamListener {
     if (!isLast && headers.first(":status") === "200") {
       const encoding = headers.first("grpc-encoding");
       if (encoding !== "") this.#reader?.unpack(encoding);
+      const offer = this.#start.offersCompression ? headers.first(COMPRESSION_HEADER) : "";
+      if (offer !== "" && this.#stream) this.#compressor = new Compressor(this.#stream, offer);
       this.#start.greeted?.(headers);
       return;
     }
@@ -178,15 +183,20 @@ export class OutgoingCall implements StreamListener {
     if (this.#deadlineMs < Number.POSITIVE_INFINITY) {
       fields.push(["grpc-timeout", timeoutText(this.#deadlineMs - realTime.nowMs())]);
     }
+    if (this.#start.offersCompression) {
+      const bytesMax = Math.min(this.#bytesMax, 2 ** 31);
+      fields.push(["grpc-encoding", "gzip"], [COMPRESSION_HEADER, String(bytesMax)]);
+    }
     for (const name in headers) fields.push([name, headers[name] as string]);
     return fields;
   }
 
   #write(stream: Http2Stream, entry: BufferedMessage): void {
-    const { message, isLast, taken } = entry;
+    const { message, isLast, mayCompress, taken } = entry;
     // Call `taken` only once, even if the call is retried.
     entry.taken = undefined;
-    stream.send([message], taken, isLast);
+    if (this.#compressor === undefined || isLast) stream.send([message], taken, isLast);
+    else this.#compressor.send(message, taken, mayCompress);
   }
 
   /** Ends the call. The listener first receives the messages that have arrived. */

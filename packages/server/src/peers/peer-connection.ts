@@ -110,7 +110,7 @@ export class PeerConnection {
   }
 
   /** Writes an append request to the stream. Returns false if it was dropped. */
-  append(bytes: Uint8Array): boolean {
+  append(bytes: Uint8Array, mayCompress = false): boolean {
     if (!this.#ready()) return false;
     const stream = this.#stream!;
     this.#largestBytes = Math.max(this.#queuedBytes === 0 ? 0 : this.#largestBytes, bytes.length);
@@ -119,9 +119,13 @@ export class PeerConnection {
       return false;
     }
     this.#queuedBytes += bytes.length;
-    stream.send(bytes, () => {
-      if (this.#stream === stream) this.#queuedBytes -= bytes.length;
-    });
+    stream.send(
+      bytes,
+      () => {
+        if (this.#stream === stream) this.#queuedBytes -= bytes.length;
+      },
+      mayCompress,
+    );
     return true;
   }
 
@@ -237,6 +241,7 @@ export class PeerConnection {
     const start = {
       path: PEER_PATHS.streamAppendEntries,
       isGathered: true,
+      offersCompression: true,
       headers: headers(),
       greeted: (answer: ReceivedHeaders) => this.#onHandshake(stream, answer),
     };

@@ -197,7 +197,10 @@ export class PeerLink {
 
   #append(message: AppendEntries): boolean {
     const encoded = this.#appends.encode(message);
-    const isSent = this.#connection.append(encoded);
+    const { prev, entries, leaderCommit } = message;
+    // Compression would delay a commit, so it is only for a peer that is over two requests behind.
+    const isCatchingUp = leaderCommit > prev.index + 2 * entries.length;
+    const isSent = this.#connection.append(encoded, isCatchingUp);
     if (isSent) this.#traffic.sentBytes += encoded.length;
     return isSent;
   }

@@ -51,6 +51,7 @@ export class SnapshotCalls {
     let answer: Uint8Array | undefined;
     const start = {
       path: PEER_PATHS.installSnapshot,
+      offersCompression: true,
       headers: headers(),
       timeoutMs: callTimeoutMs,
       greeted: (answered: ReceivedHeaders) => {
@@ -87,7 +88,7 @@ export class SnapshotCalls {
     if (frame.value === undefined) {
       call.end();
       this.#awaitAnswer(call);
-    } else call.send(frame.value, () => this.#write(call, frames));
+    } else call.send(frame.value, () => this.#write(call, frames), true);
   }
 
   /**

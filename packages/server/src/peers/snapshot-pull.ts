@@ -58,6 +58,7 @@ export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
   let stranger: string | undefined;
   const reader = new CallReader(calls, {
     path: PEER_PATHS.streamSnapshot,
+    offersCompression: true,
     headers: secret?.sign(own, identity) ?? own,
     greeted: (headers: ReceivedHeaders) => {
       stranger = refuseAnswer(attempt, headers);

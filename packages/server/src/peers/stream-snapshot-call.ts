@@ -54,6 +54,7 @@ export function streamSnapshot(
     }
     open++;
     call.greet(admission.ownHeaders());
+    call.compress?.();
     const learner = new SnapshotLearner(call, options.silenceMs);
     serve(learner, { term, leaderId: nodeId }, source, options)
       .then(

@@ -5,6 +5,8 @@ import type { RequestHeaders } from "@d-engine/rpc/http2";
 import {
   ACCEPTED_ENCODINGS,
   type BadMessage,
+  COMPRESSION_HEADER,
+  Compressor,
   H2_CODE,
   type HeaderFields,
   type Http2Stream,
@@ -72,6 +74,8 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
   readonly #requests: RequestAccount;
   readonly #isUnary: boolean;
   readonly #beginning: HeaderFields;
+  readonly #compressor: Compressor | undefined;
+  #compresses = false;
   #hasBegun = false;
   #isHurried = false;
   #isPaused = false;
@@ -94,6 +98,15 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     const encoding = headers.first("grpc-encoding");
     const isAccepted = encoding === "" || ACCEPTED_ENCODINGS.includes(encoding);
     this.#beginning = isAccepted ? beginning : beginningWithEncodings;
+    const offer = isUnary || encoding !== "gzip" ? "" : headers.first(COMPRESSION_HEADER);
+    if (offer !== "") {
+      this.#compressor = new Compressor(stream, offer);
+      this.#beginning = [
+        ...beginning,
+        ["grpc-encoding", "gzip"],
+        [COMPRESSION_HEADER, String(requestBytesMax)],
+      ];
+    }
     this.#reader = new MessageReader(this, requestBytesMax, encoding, stream);
     if (isUnary) this.#reader.expectOne();
     stream.onOver = () => this.#stopReading();
@@ -161,6 +174,8 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
   send(pieces: readonly Uint8Array[], taken?: () => void): void {
     if (this.#isHurried) this.#stream.writer.flushSoon();
     this.begin();
+    if (this.#compresses && pieces.length === 1)
+      return this.#compressor!.send(pieces[0]!, taken, true);
     if (this.#isBackedUp || this.#stream.queuedPieces < queuedPiecesMax) {
       return this.#stream.send(pieces, taken);
     }
@@ -187,6 +202,11 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
   /** From now on, flushes messages as soon as the callback that sends them returns. */
   hurry(): void {
     this.#isHurried = true;
+  }
+
+  /** From now on, compresses long messages if the client has offered that. Send one at a time. */
+  compress(): void {
+    this.#compresses = this.#compressor !== undefined;
   }
 
   /** From now on, a received message is valid only until the listener returns. */

@@ -331,6 +331,10 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.exchange.lend();
   }
 
+  compress(): void {
+    this.exchange.compress();
+  }
+
   acceptAnySize(): void {
     this.exchange.acceptAnySize();
   }
