@@ -51,6 +51,7 @@ export const LOCAL_FLAG = {
   wantsOrdered: 1,
   keepsOrder: 2,
   defaultTimeout: 4,
+  sendsOnce: 8,
   succeeded: 1,
   existed: 2,
 } as const;

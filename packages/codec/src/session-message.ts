@@ -28,6 +28,8 @@ export interface SessionWrite extends Identified {
   readonly kind: "write";
   /** An encoded `WriteCommand`. */
   readonly command: Uint8Array;
+  /** The write passes no earlier one of its stream that has this flag. */
+  readonly keepsOrder?: boolean | undefined;
 }
 
 export interface SessionRead extends Identified {

@@ -104,6 +104,7 @@ const readTag = 0x22;
 const scanTag = 0x2a;
 const cancelTag = 0x30;
 const queryTag = 0x3a;
+const keepsOrderTag = 0x40;
 const keysTag = 0x0a;
 const prefixTag = 0x0a;
 const queryBytesTag = 0x0a;
@@ -118,6 +119,7 @@ class OperationDraft {
   keys: Uint8Array[] = [];
   policy: number | undefined = undefined;
   target = 0;
+  keepsOrder = false;
   /** Includes keys that were not kept, and keys of a read that a later oneof member replaced. */
   keyCount = 0;
   readonly keptKeysMax: number;
@@ -131,6 +133,7 @@ class OperationDraft {
     this.id = 0;
     this.timeoutMs = 0;
     this.kind = 0;
+    this.keepsOrder = false;
   }
 
   /** Merges into the current oneof member if it repeats, and resets the draft otherwise. */
@@ -146,6 +149,8 @@ class OperationDraft {
     const { id, timeoutMs, bytes, keys, policy } = this;
     switch (this.kind) {
       case writeTag:
+        if (this.keepsOrder)
+          return { kind: "write", id, timeoutMs, command: bytes, keepsOrder: true };
         return { kind: "write", id, timeoutMs, command: bytes };
       case readTag:
         return { kind: "read", id, timeoutMs, keys, policy };
@@ -190,8 +195,11 @@ function readOperation(reader: Reader, draft: OperationDraft): void {
         draft.begin(tag);
         draft.target = reader.uint64("Operation.cancel");
         break;
+      case keepsOrderTag:
+        draft.keepsOrder = reader.flag("Operation.keeps_order");
+        break;
       default:
-        reader.skipUnknown("Operation", tag, tag >>> 3 <= 7);
+        reader.skipUnknown("Operation", tag, tag >>> 3 <= 8);
     }
   }
 }

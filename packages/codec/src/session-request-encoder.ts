@@ -20,7 +20,8 @@ export function sessionOperationSize(operation: SessionOperation): number {
   return (
     uintFieldSize(operation.id) +
     uintFieldSize(operation.timeoutMs) +
-    delimitedSize(kindSize(operation))
+    delimitedSize(kindSize(operation)) +
+    (operation.kind === "write" && operation.keepsOrder ? 2 : 0)
   );
 }
 
@@ -33,6 +34,7 @@ const readTag = 0x22;
 const scanTag = 0x2a;
 const cancelTag = 0x30;
 const queryTag = 0x3a;
+const keepsOrderTag = 0x40;
 const keysTag = 0x0a;
 const prefixTag = 0x0a;
 const queryBytesTag = 0x0a;
@@ -74,6 +76,7 @@ function writeOperation(writer: Writer, operation: SessionOperation): void {
   switch (operation.kind) {
     case "write":
       writeBytes(writer, writeTag, operation.command);
+      if (operation.keepsOrder) writer.uint64Field(keepsOrderTag, 1, "Operation.keeps_order");
       break;
     case "read":
       writeHeader(writer, readTag, kindSize(operation));

@@ -28,6 +28,12 @@ const identified = { id: uint64, timeoutMs: uint32 };
 const operation: fc.Arbitrary<SessionOperation> = fc.oneof(
   fc.record({ kind: fc.constant("write" as const), ...identified, command: bytes }),
   fc.record({
+    kind: fc.constant("write" as const),
+    ...identified,
+    command: bytes,
+    keepsOrder: fc.constant(true),
+  }),
+  fc.record({
     kind: fc.constant("read" as const),
     ...identified,
     keys: fc.array(bytes, { maxLength: 3 }),
@@ -226,7 +232,11 @@ function generatedRequest(given: {
 
 function generatedOperation(one: SessionOperation): session.Operation {
   const ids = one.kind === "cancel" ? {} : { id: BigInt(one.id), timeoutMs: one.timeoutMs };
-  return create(session.OperationSchema, { ...ids, kind: generatedKind(one) });
+  return create(session.OperationSchema, {
+    ...ids,
+    kind: generatedKind(one),
+    keepsOrder: one.keepsOrder === true,
+  });
 }
 
 type OperationKind = NonNullable<MessageInitShape<typeof session.OperationSchema>["kind"]>;
@@ -306,7 +316,13 @@ function readOperation(message: session.Operation): DecodedSessionOperation {
   const id = Number(message.id);
   switch (kind.case) {
     case "write":
-      return { kind: "write", id, timeoutMs, command: kind.value };
+      return {
+        kind: "write",
+        id,
+        timeoutMs,
+        command: kind.value,
+        ...(message.keepsOrder && { keepsOrder: true }),
+      };
     case "read":
       return { kind: "read", id, timeoutMs, keys: kind.value.keys, policy: policyOf(kind.value) };
     case "scan": {

@@ -4,12 +4,10 @@
  */
 
 export { Cancellation } from "@d-engine/core";
-export { BackpressureQueue, QUEUE_LIMITS } from "./clients/backpressure-queue.js";
 export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient } from "./clients/forwarding-client.js";
 export { ForwardingNode } from "./clients/forwarding-node.js";
 export { mayBeForwarded } from "./clients/leader-link.js";
-export { ProcessRef } from "./clients/process-ref.js";
 export { applyEntry } from "./driver/apply-pipeline.js";
 export type { StampSource } from "./driver/cluster-time.js";
 export type { Health } from "./driver/condition/health.js";
@@ -47,6 +45,7 @@ export { joinCluster } from "./joining/join-cluster.js";
 export type { AdminNode } from "./kv-node/admin-node.js";
 export { saveFreshSnapshot } from "./kv-node/admin-node.js";
 export { queryAnswerBytes } from "./kv-node/answer-bytes.js";
+export { BackpressureQueue, QUEUE_LIMITS } from "./kv-node/backpressure-queue.js";
 export type { Caller } from "./kv-node/caller.js";
 export {
   ANONYMOUS,
@@ -72,6 +71,7 @@ export type {
 } from "./kv-node/local-node.js";
 export { membershipSnapshotOf, membershipSource } from "./kv-node/membership-source.js";
 export type { AuthOptions } from "./kv-node/node-auth.js";
+export { ProcessRef } from "./kv-node/process-ref.js";
 export * from "./legacy.js";
 export { addNextMember } from "./members/add-next-member.js";
 export type { AnnouncedLimits } from "./members/announced-limits.js";

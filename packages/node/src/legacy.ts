@@ -1,10 +1,6 @@
 /** Names that exist only for programs written against earlier releases. */
 
 export {
-  /** @deprecated Use `ProcessRef`. */
-  ProcessRef as KeepAlive,
-} from "./clients/process-ref.js";
-export {
   /** @deprecated Use `ReadYielder`. */
   ReadYielder as TurnPace,
 } from "./driver/reads/read-yielder.js";
@@ -14,6 +10,10 @@ export {
   /** @deprecated Use `MemberSlotSetup`. */
   type MemberSlotSetup as PlaceSetup,
 } from "./joining/claim-member-slot.js";
+export {
+  /** @deprecated Use `ProcessRef`. */
+  ProcessRef as KeepAlive,
+} from "./kv-node/process-ref.js";
 export {
   /** @deprecated Use `ClusterBootstrap`. */
   ClusterBootstrap as Founding,

@@ -234,10 +234,10 @@ export const nodeMutations = [
   {
     name: "full-log-reorders-lane",
     breaks: "writes that a full log has refused keep their places",
-    file: "packages/node/src/clients/backpressure-queue.ts",
+    file: "packages/node/src/kv-node/backpressure-queue.ts",
     find: "this.#isUnsorted = counted > 0;",
     replace: "",
-    tests: ["packages/node/src/clients/backpressure-queue.test.ts"],
+    tests: ["packages/node/src/kv-node/backpressure-queue.test.ts"],
   },
   {
     name: "deferred-without-full-ttl",

@@ -18,6 +18,8 @@ export type TransportRequest =
       readonly onOrdered?: (() => void) | undefined;
       /** See `WriteOptions.keepsOrder`. A transport may ignore it. */
       readonly keepsOrder?: boolean | undefined;
+      /** See `WriteOptions.sendsOnce`. A transport may ignore it. */
+      readonly sendsOnce?: boolean | undefined;
     }
   | {
       readonly kind: "read";

@@ -135,8 +135,8 @@ export class RemoteBackend implements Backend {
     finish: (outcome: KvWriteOutcome) => T,
     options: WriteOptions | undefined,
   ): Promise<T> {
-    const { onOrdered, keepsOrder } = options ?? {};
-    const request = { kind: "write", command, onOrdered, keepsOrder } as const;
+    const { onOrdered, keepsOrder, sendsOnce } = options ?? {};
+    const request = { kind: "write", command, onOrdered, keepsOrder, sendsOnce } as const;
     return this.#caller.runWith<"write", T>(
       { kind: "write", route: "leader", request },
       options,

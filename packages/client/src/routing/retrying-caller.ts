@@ -98,7 +98,9 @@ export class RetryingCaller {
       this.#checkCapacity();
       const nowMs = this.#options.clock.nowMs();
       this.#options.onCall?.(nowMs, operation.route);
-      address = this.#options.cache.pick(operation.route);
+      const pin = options?.pin;
+      address = pin?.address ?? this.#options.cache.pick(operation.route);
+      if (pin !== undefined) pin.address = address;
       deadlineMs = nowMs + timeoutMs;
       answer = this.#attempt(operation, address, timeoutMs, signal, pausedUntilMs);
     } catch (error) {
@@ -110,7 +112,9 @@ export class RetryingCaller {
         if (first.kind === "failed") {
           if (options?.sendsOnce) {
             this.#leave();
-            throw errorOfFailure(first.failure, operation.kind);
+            const error = errorOfFailure(first.failure, operation.kind);
+            if (options.pin !== undefined) this.#learn(address, error);
+            throw error;
           }
           const asked = { address, timeoutMs, deadlineMs, signal, pausedUntilMs };
           return this.#retry(operation, asked, first.failure).then(finish);

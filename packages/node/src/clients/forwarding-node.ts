@@ -1,5 +1,5 @@
 import type { EngineClient, KeyValue, ReadOptions } from "@d-engine/client";
-import type { EncodingClient } from "@d-engine/client/internal";
+import type { EncodingClient, WriteOptions } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import type { CancelSignal, Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
 import type { Health } from "../driver/condition/health.js";
@@ -20,8 +20,8 @@ import type { NodeAuth } from "../kv-node/node-auth.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { LeaderLink } from "./leader-link.js";
 import { lagOf, leaderRevision } from "./member-lag.js";
+import { OrderedRoute } from "./ordered-route.js";
 import { RelayedWatch } from "./relayed-watch.js";
-import { WriteLane } from "./write-lane.js";
 
 /**
  * A `LocalNode` that forwards leader-only calls to the leader. It serves callers that cannot reach
@@ -31,7 +31,7 @@ export class ForwardingNode implements LocalNode {
   readonly #node: KvNode;
   readonly #link: LeaderLink<EncodingClient>;
   readonly #peers: (() => EngineClient) | undefined;
-  readonly #lanes = new WeakMap<object, WriteLane>();
+  readonly #routes = new WeakMap<object, OrderedRoute>();
 
   /**
    * `client` has the privileges of the embedding program, so only that program may call this node.
@@ -83,19 +83,24 @@ export class ForwardingNode implements LocalNode {
   }
 
   write(command: Uint8Array, options: WriteRequestOptions = {}): Promise<WriteOutcome> {
-    const { origin } = options;
-    const here =
-      origin === undefined
-        ? this.#node.write(command, options)
-        : (this.#lanes.get(origin) ?? this.#newLane(origin)).write(command, asIs, options);
-    return this.#orForward(here, options, async (client, bounds) => {
+    const node = this.#node;
+    if (node.isOnlyMember) return node.write(command, options);
+    const { origin, sendsOnce } = options;
+    const there = async (client: EncodingClient, bounds: WriteOptions): Promise<WriteOutcome> => {
       // The leader may hold the write, so it must learn of a cancellation.
       const signal = bounds.signal ?? abortSignalOf(options.signal);
-      return (await client.carry(command, {
-        ...bounds,
-        ...(signal && { signal }),
-      })) as WriteOutcome;
-    });
+      const rest = { ...bounds, keepsOrder: origin !== undefined, ...(signal && { signal }) };
+      return (await client.carry(command, rest)) as WriteOutcome;
+    };
+    const route = origin && this.#routeOf(origin);
+    if (route !== undefined && sendsOnce) {
+      return route.send(
+        () => node.write(command, options),
+        (pin) => this.#link.forward(there, { ...boundsOf(options), sendsOnce, pin }),
+      );
+    }
+    route?.reopen();
+    return this.#orForward(node.write(command, options), options, there);
   }
 
   read(
@@ -136,10 +141,10 @@ export class ForwardingNode implements LocalNode {
     return new RelayedWatch(spec, { lag: lagOf(node), openLocal, peers });
   }
 
-  #newLane(origin: object): WriteLane {
-    const lane = new WriteLane(this.#node);
-    this.#lanes.set(origin, lane);
-    return lane;
+  #routeOf(origin: object): OrderedRoute {
+    const route = this.#routes.get(origin) ?? new OrderedRoute(this.#node.driver);
+    this.#routes.set(origin, route);
+    return route;
   }
 
   #read<T>(
@@ -175,10 +180,6 @@ function boundsOf(options: DeadlineOptions & ReadRequestOptions): ReadOptions {
     ...(signal instanceof AbortSignal && { signal }),
     ...(consistency !== undefined && { consistency }),
   };
-}
-
-function asIs(outcome: WriteOutcome): WriteOutcome {
-  return outcome;
 }
 
 /** `signal` must end with its call, because the listener stays. */

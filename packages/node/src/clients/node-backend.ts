@@ -27,16 +27,17 @@ import {
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import type { Clock, NodeId } from "@d-engine/core";
 import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
+import { BackpressureQueue } from "../kv-node/backpressure-queue.js";
 import type { Ranges } from "../kv-node/expiry-gate.js";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
-import { BackpressureQueue } from "./backpressure-queue.js";
+import { ProcessRef } from "../kv-node/process-ref.js";
+import { queueOf, WriteLane } from "../kv-node/write-lane.js";
 import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
 import type { Forwarded, LeaderLink } from "./leader-link.js";
 import { LongTasks } from "./long-tasks.js";
 import { lagOf, leaderRevision, type MemberLag } from "./member-lag.js";
-import { ProcessRef } from "./process-ref.js";
-import { queueOf, WriteLane } from "./write-lane.js";
+import { OrderedRoute } from "./ordered-route.js";
 
 type Value = Uint8Array | undefined;
 
@@ -58,6 +59,7 @@ export class NodeBackend implements Backend {
   readonly #writes: BackpressureQueue;
   readonly #reads: BackpressureQueue;
   #lane: WriteLane | undefined;
+  #route: OrderedRoute | undefined;
 
   constructor(node: KvNode, link?: LeaderLink<EncodingClient>) {
     this.#node = node;
@@ -90,12 +92,18 @@ export class NodeBackend implements Backend {
       this.#lag.note(outcome.revision ?? 0);
       return finish(outcome);
     };
-    return this.#atLeader(
-      this.#link,
-      () => this.#writeHere(command, finishHere, options),
-      (peers, rest) => peers.write(command, noteAndFinish, rest),
-      options,
-    );
+    const link = this.#link;
+    const here = () => this.#writeHere(command, finishHere, options);
+    const there = (peers: EncodingClient, rest: WriteOptions) =>
+      peers.write(command, noteAndFinish, rest);
+    // The write of another process comes with its route.
+    if (options?.pin !== undefined) return link.forward(there, options);
+    if (options?.sendsOnce) {
+      this.#route ??= new OrderedRoute(node.driver);
+      return this.#route.send(here, (pin) => link.forward(there, { ...options, pin }));
+    }
+    if (options?.keepsOrder) this.#route?.reopen();
+    return this.#atLeader(link, here, there, options);
   }
 
   #writeHere<T>(

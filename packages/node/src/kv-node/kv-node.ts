@@ -65,6 +65,7 @@ import { FAILED, TurnQueue } from "./turn-queue.js";
 import { UrgentExpiry } from "./urgent-expiry.js";
 import { WaitingExchanges } from "./waiting-exchanges.js";
 import { WallClockExpiry } from "./wall-clock-expiry.js";
+import { WriteLane } from "./write-lane.js";
 
 /** The part of `MemberGuard` that tracks whether authentication is enabled. */
 export interface AuthGuard {
@@ -112,6 +113,7 @@ export class KvNode implements LocalNode {
   readonly #releases: EarlyReleases;
   readonly #urgent: UrgentExpiry;
   readonly #expiry: ExpiryGate;
+  readonly #lanes = new WeakMap<object, WriteLane>();
   readonly #maintenanceSlab = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
@@ -342,7 +344,15 @@ export class KvNode implements LocalNode {
   }
 
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome> {
-    return this.writeWith(command, asIs, options);
+    if (options?.origin === undefined) return this.writeWith(command, asIs, options);
+    const lane = this.#lanes.get(options.origin) ?? this.#newLane(options.origin);
+    return lane.write(command, asIs, options);
+  }
+
+  #newLane(origin: object): WriteLane {
+    const lane = new WriteLane(this);
+    this.#lanes.set(origin, lane);
+    return lane;
   }
 
   read(

@@ -109,8 +109,10 @@ export interface WriteRequestOptions extends DeadlineOptions {
   readonly waitMsMax?: number | undefined;
   /** See `WriteOptions.onOrdered`. @internal */
   readonly onOrdered?: (() => void) | undefined;
-  /** A `ForwardingNode` keeps the order of the writes that have the same origin. @internal */
+  /** The node keeps the order of the writes that have the same origin. @internal */
   readonly origin?: object | undefined;
+  /** See `WriteOptions.sendsOnce`. @internal */
+  readonly sendsOnce?: boolean | undefined;
   /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }

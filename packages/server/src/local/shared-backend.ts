@@ -44,6 +44,8 @@ export interface SharedSurroundings {
   readonly exactlyOnce: boolean;
   /** See `WriteRoute.hostsMember`. @internal */
   readonly hostsMember?: boolean;
+  /** See `WriteRoute.lacksMajority`. @internal */
+  readonly lacksMajority?: boolean;
   readonly link?: Pick<GuestLink, "controlCaller">;
   /** @internal */
   readonly standby?: Standby | undefined;

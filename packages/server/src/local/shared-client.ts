@@ -69,7 +69,10 @@ export class SharedClient extends PrimaryClient {
     // Sessions are built on these commands, and their senders retry them, so send them directly.
     const isPlain =
       command.kind === "leaseKeepAlive" || (command.kind === "leaseGrant" && command.session);
-    return isPlain ? this.#executePlain(command, options) : super.execute(command, options);
+    if (isPlain) return this.#executePlain(command, options);
+    const bounds: WriteOptions | undefined =
+      command.kind === "leaseGrant" ? { ...options, mayBePassed: true } : options;
+    return super.execute(command, bounds);
   }
 
   async #executePlain(command: KvCommand, options: CallOptions | undefined): Promise<KvOutcome> {

@@ -25,6 +25,8 @@ export interface WriteRoute {
   readonly hosted: AbstractKvClient | undefined;
   /** Whether that engine is a member of a cluster, so that the response to a write can be lost. */
   readonly hostsMember?: boolean;
+  /** Whether the member has had no leader for some seconds. */
+  readonly lacksMajority?: boolean;
   readonly isClosed: boolean;
   readonly exactlyOnce: boolean;
 }
@@ -99,7 +101,7 @@ export class WriteQueue {
     if (this.#waiting.length > 0 || this.#state !== "sending") return 0;
     if (host === this.#closedHost || this.#strayOrder > 0) return 0;
     if (this.#inFlight > 0 && host !== this.#target) return 0;
-    if (this.#setup.engine.hostsMember && this.#setup.engine.exactlyOnce) return 0;
+    if (this.#setup.engine.hostsMember) return 0;
     this.#target = host;
     this.#inFlight += 1;
     return ++this.#lastOrder;
@@ -176,9 +178,13 @@ export class WriteQueue {
     order: number,
     command: Uint8Array | undefined,
     finish: Finish<unknown>,
-    options: WriteOptions | undefined,
+    given: WriteOptions | undefined,
   ): QueuedWrite {
     const { clock, engine, caller, timeoutMs } = this.#setup;
+    // The long timeout of a session is for a failover, which would be over by now.
+    const options = engine.lacksMajority
+      ? { ...given, timeoutMs: given?.timeoutMs ?? timeoutMs }
+      : given;
     const write = new QueuedWrite(order, command, finish, options);
     write.needsSession = command === undefined || (engine.exactlyOnce && !options?.isRepeatable);
     const defaultMs = write.needsSession ? SESSION_DEFAULTS.ttlMs : timeoutMs;
@@ -219,15 +225,15 @@ export class WriteQueue {
     if (this.#state !== "sending" || command === undefined) return false;
     const { hosted } = engine;
     const host = hosted === this.#closedHost || this.#strayOrder > 0 ? undefined : hosted;
-    const isAlone = host === undefined && this.#failure !== undefined;
+    const mayBeLost = host === undefined || engine.hostsMember === true;
+    const isAlone = mayBeLost && this.#failure !== undefined;
     if (this.#inFlight > 0 && (isAlone || host !== this.#target)) return false;
     // If a write outside the session were lost, an earlier one in it could not be sent again.
-    const mayBeLost = host === undefined || engine.hostsMember === true;
     const isInSession = mayBeLost
       ? write.needsSession || this.#sessionWrites > 0
       : write.isReserved;
     const isFull = this.#sent.length >= sentMax.writes || this.#sentBytes >= sentMax.bytes;
-    if (isFull && (isInSession || host === undefined)) return false;
+    if (isFull && (isInSession || mayBeLost)) return false;
     const session = isInSession ? sessions.acquire() : undefined;
     if (isInSession && session === undefined) {
       if (this.#sessionWrites === 0) this.#openSession();
@@ -259,7 +265,7 @@ export class WriteQueue {
       signal: options?.signal,
       onOrdered: session ? undefined : options?.onOrdered,
       keepsOrder: true,
-      sendsOnce: host === undefined && !isAlone,
+      sendsOnce: mayBeLost && !isAlone,
     } as WriteOptions;
     const onOutcome = (outcome: KvWriteOutcome): void => this.#succeeded(write, outcome);
     const attempt =
@@ -341,7 +347,8 @@ export class WriteQueue {
       this.#closedHost = this.#target;
       return !this.#setup.engine.isClosed;
     }
-    if (session === undefined && (isDirect || error.code === "STORAGE_IO_ERROR")) return false;
+    const isFinal = isDirect && !this.#setup.engine.hostsMember;
+    if (session === undefined && (isFinal || error.code === "STORAGE_IO_ERROR")) return false;
     return error.code === "SESSION_EXPIRED" || (retriesAfter(error.code) && !isStoreFull(error));
   }
 
@@ -410,7 +417,8 @@ export class WriteQueue {
     for (const write of open) {
       if (write.isSettled) continue;
       // A lock's requests are safe to repeat at any time, and their retries pass each other anyway.
-      const isPassed = write.order < this.#passedOrder && !write.options?.isRepeatable;
+      const { isRepeatable, mayBePassed } = write.options ?? {};
+      const isPassed = write.order < this.#passedOrder && !isRepeatable && !mayBePassed;
       if (isPassed) write.reject(passedError(write.error as EngineError));
       else this.#waiting.unshift(write);
     }

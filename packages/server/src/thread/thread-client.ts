@@ -95,12 +95,13 @@ class ThreadBackend implements Backend {
   /** Sends only the options that the node needs, and omits those of a put. */
   #call<Request extends ThreadRequest>(
     request: Request,
-    { timeoutMs, consistency, signal, keepsOrder }: ReadOptions & WriteOptions = {},
+    { timeoutMs, consistency, signal, keepsOrder, sendsOnce }: ReadOptions & WriteOptions = {},
   ): Promise<ThreadResults[Request["kind"]]> {
     const options = {
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       ...(consistency === undefined ? {} : { consistency }),
       ...(keepsOrder && { keepsOrder }),
+      ...(sendsOnce && { sendsOnce }),
       signal,
     };
     return this.#calls.during(this.#link.call(request, options));

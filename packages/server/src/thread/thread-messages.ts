@@ -57,6 +57,8 @@ export interface ThreadRequestOptions {
   readonly consistency?: Consistency;
   /** See `WriteOptions.keepsOrder`. */
   readonly keepsOrder?: boolean;
+  /** See `WriteOptions.sendsOnce`. */
+  readonly sendsOnce?: boolean;
 }
 
 export type CallerMessage =

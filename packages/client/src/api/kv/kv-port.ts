@@ -18,6 +18,11 @@ export interface KvWriteOutcome extends KvOutcome {
   readonly detailBytes?: number;
 }
 
+/** Holds the address that was chosen for the first of several writes. @internal */
+export interface AddressPin {
+  address?: string;
+}
+
 /** Hints from a recipe to the backend about a write. A backend may ignore any of it. @internal */
 export interface WriteOptions extends CallOptions {
   /** The caller repeats the write safely by itself, so it needs no exactly-once session. */
@@ -32,8 +37,12 @@ export interface WriteOptions extends CallOptions {
   readonly mayBeHeld?: boolean;
   /** The node lets the write pass no earlier one of the same caller that has this option. */
   readonly keepsOrder?: boolean;
-  /** A remote client makes one attempt, because the caller retries its writes in order. */
+  /** The write has no place in that order, so it may be sent again after a later one has taken effect. */
+  readonly mayBePassed?: boolean;
+  /** The write gets one attempt, because the caller retries its writes in order. */
   readonly sendsOnce?: boolean;
+  /** With `sendsOnce`: a remote client sends all writes that share this to the same node. */
+  readonly pin?: AddressPin;
   /** `timeoutMs` is what is left of a default timeout, which a pause may still extend. */
   readonly isDefaultTimeout?: boolean;
 }
@@ -43,7 +52,7 @@ export interface KvPort {
   /** See `Clock.dateShiftMs`. */
   readonly dateShiftMs?: number;
   /** Executes a command as a write. Its bytes must not be modified until the call settles. */
-  execute(command: KvCommand, options?: CallOptions): Promise<KvOutcome>;
+  execute(command: KvCommand, options?: WriteOptions): Promise<KvOutcome>;
   /** Runs a query on one node. Byte arrays in the result may be views into the response. */
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;
 }

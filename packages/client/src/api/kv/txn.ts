@@ -67,7 +67,9 @@ export class Txn {
     checkCommit(options);
     const plain = txnCommand(this.#parts, this.#port.dateShiftMs);
     const command = this.#claim === undefined ? plain : withTurnClaim(plain, this.#claim);
-    const { revision, detail } = await this.#port.execute(command, options);
+    // A transaction with a claim has read first.
+    const bounds = this.#claim === undefined ? options : { ...options, mayBePassed: true };
+    const { revision, detail } = await this.#port.execute(command, bounds);
     if (detail?.kind !== "txn") {
       throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
         outcome: "unknown",

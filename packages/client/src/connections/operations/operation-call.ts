@@ -202,7 +202,13 @@ function operationOf(id: number, request: OperationRequest, givenMs: number): Se
   const timeoutMs = Math.min(Math.ceil(givenMs), sentTimeoutMsMax);
   switch (request.kind) {
     case "write":
-      return { kind: "write", id, timeoutMs, command: request.command };
+      return {
+        kind: "write",
+        id,
+        timeoutMs,
+        command: request.command,
+        keepsOrder: request.keepsOrder,
+      };
     case "read": {
       const policy = policyOf(request.consistency);
       return { kind: "read", id, timeoutMs, keys: request.keys, policy };

@@ -30,7 +30,10 @@ import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-throt
 
 type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;
-type WriteHints = Pick<WriteRequestOptions, "onOrdered" | "origin" | "isDefaultTimeout">;
+type WriteHints = Pick<
+  WriteRequestOptions,
+  "onOrdered" | "origin" | "sendsOnce" | "isDefaultTimeout"
+>;
 type Read = Extract<Operation, { readonly kind: "read" }>;
 type Query = Extract<Operation, { readonly kind: "query" }>;
 type Scan = Extract<Operation, { readonly kind: "scan" }>;
@@ -87,7 +90,7 @@ export class NodeOperations {
   start(operation: Operation, nowMs = this.#setup.clock.nowMs()): void {
     switch (operation.kind) {
       case "write":
-        this.write(operation);
+        this.write(operation, operation.keepsOrder ? { origin: this } : undefined);
         break;
       case "read":
       case "longRead":
@@ -143,7 +146,7 @@ export class NodeOperations {
     }
     const signal = this.#cancellable(id);
     const { node, caller, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
-    const { onOrdered, origin, isDefaultTimeout } = hints;
+    const { onOrdered, origin, sendsOnce, isDefaultTimeout } = hints;
     const options = {
       caller,
       timeoutMs: timeoutMs || undefined,
@@ -152,6 +155,7 @@ export class NodeOperations {
       onOrdered,
       waitMsMax,
       origin,
+      sendsOnce,
     };
     if (isWaitingExchange(command)) this.#waits.add(id);
     node.write(command, options).then(

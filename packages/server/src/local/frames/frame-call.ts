@@ -44,6 +44,7 @@ export function writeCall(
     const flags =
       (request.onOrdered === undefined ? 0 : LOCAL_FLAG.wantsOrdered) |
       (request.keepsOrder ? LOCAL_FLAG.keepsOrder : 0) |
+      (request.sendsOnce ? LOCAL_FLAG.sendsOnce : 0) |
       (options.pausedUntilMs === undefined ? 0 : LOCAL_FLAG.defaultTimeout);
     writer.add(LOCAL_FRAME.write, id, options.timeoutMs, flags, payload);
     return;

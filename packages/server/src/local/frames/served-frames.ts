@@ -180,6 +180,7 @@ export class ServedFrames implements TurnTaker {
         {
           onOrdered,
           origin: flags & LOCAL_FLAG.keepsOrder ? this : undefined,
+          sendsOnce: (flags & LOCAL_FLAG.sendsOnce) !== 0,
           isDefaultTimeout: (flags & LOCAL_FLAG.defaultTimeout) !== 0,
         },
       );

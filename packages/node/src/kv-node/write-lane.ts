@@ -1,24 +1,36 @@
 import type { WriteOutcome } from "@d-engine/kv";
-import type { KvNode } from "../kv-node/kv-node.js";
-import type { WriteRequestOptions } from "../kv-node/local-node.js";
+import type { Driver } from "../driver/driver.js";
 import {
   BackpressureQueue,
   type BackpressureQueueSetup,
   QUEUE_LIMITS,
 } from "./backpressure-queue.js";
+import type { OnHeld } from "./expiry-gate.js";
+import type { WriteRequestOptions } from "./local-node.js";
 import { ProcessRef } from "./process-ref.js";
+
+/** The part of a `KvNode` that a lane uses. */
+interface LanedNode {
+  readonly driver: Driver<WriteOutcome>;
+  writeWith<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions | undefined,
+    onHeld: OnHeld,
+  ): Promise<T>;
+}
 
 /**
  * Passes the writes of one process to the node in the order of the calls (rule: write-order). While one
  * waits for capacity or for expired keys, the later ones wait behind it.
  */
 export class WriteLane {
-  readonly #node: KvNode;
+  readonly #node: LanedNode;
   readonly #queue: BackpressureQueue;
   readonly #onHeld = (released: Promise<unknown>): void => this.#queue.pauseUntil(released);
 
   /** The calls in `ahead` get free capacity first. */
-  constructor(node: KvNode, ahead?: BackpressureQueue) {
+  constructor(node: LanedNode, ahead?: BackpressureQueue) {
     this.#node = node;
     const keepAlive = new ProcessRef(node.driver.time.clock);
     this.#queue = new BackpressureQueue({ ...queueOf(node, keepAlive), keepsOrder: true, ahead });
@@ -40,7 +52,7 @@ export class WriteLane {
 }
 
 /** Returns the setup of a queue for writes to `node`. */
-export function queueOf({ driver }: KvNode, keepAlive: ProcessRef): BackpressureQueueSetup {
+export function queueOf({ driver }: LanedNode, keepAlive: ProcessRef): BackpressureQueueSetup {
   const { counters, options } = driver;
   const crowdedBytes = options.pendingProposalBytesMax / 4;
   return {
