@@ -504,7 +504,7 @@ export class Driver<Result> {
 
   /**
    * Hands leadership to another voter ahead of a shutdown, if this node leads and one is ready. It
-   * tries once per term, and only logs a failure.
+   * tries at most twice per term, and only logs a failure.
    */
   async resign(): Promise<void> {
     await this.#resign();
@@ -519,7 +519,8 @@ export class Driver<Result> {
     if (this.#resigning?.term === status.term) return this.#resigning.done;
     const successor = successorOf(status);
     if (successor === undefined) return undefined;
-    this.#resigning = { term: status.term, done: handOver(this, successor, logger) };
+    const next = () => (this.serving ? successorOf(node.status()) : undefined);
+    this.#resigning = { term: status.term, done: handOver(this, successor, logger, next) };
     return this.#resigning.done;
   }
 

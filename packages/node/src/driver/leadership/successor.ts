@@ -1,16 +1,22 @@
 import type { Logger } from "@d-engine/core";
 import { isEngineError, type NodeId, type PeerStatus, type RaftStatus } from "@d-engine/core";
 
-/** Tries to transfer leadership. Failures are only logged, since an election will follow. */
+/**
+ * Tries to transfer leadership, and once more if a voter still responds: the first successor may have been
+ * restarting. Failures are only logged, since an election will follow.
+ */
 export async function handOver(
   node: { transferLeadership(target: NodeId): Promise<void> },
   successor: NodeId,
   logger: Logger,
+  nextSuccessor?: () => NodeId | undefined,
 ): Promise<void> {
   try {
     await node.transferLeadership(successor);
   } catch (error) {
     if (!isEngineError(error)) throw error;
+    const next = nextSuccessor?.();
+    if (next !== undefined) return await handOver(node, next, logger);
     logger.info(`closing without transferring leadership: ${error.message}`);
   }
 }
