@@ -137,7 +137,7 @@ describe("a program bundled into one file", () => {
       const main = join(sources, "main.js");
       writeFileSync(
         main,
-        `import { EmbeddedEngine, ThreadedEngine } from "d-engine";
+        `import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "d-engine";
         import { queue } from "d-engine/jobs";
         const engine = await EmbeddedEngine.start("./embedded");
         await engine.client().put("k", "v");
@@ -149,7 +149,11 @@ describe("a program bundled into one file", () => {
           () => EmbeddedEngine.start({ dataDir: "./embedded", listen: adminListen, etcd: true }),
           () => ThreadedEngine.start("./threaded"),
           async () => queue(engine.client(), "q").work("./handler.mjs"),
-        ]) await start().catch(({ code, message }) => console.log(code, message));`,
+        ]) await start().catch(({ code, message }) => console.log(code, message));
+        const logger = { info() {}, warn: (message) => console.log(message), error() {} };
+        const member = await SharedEngine.start("./member", { listen: adminListen, logger });
+        console.log((await member.client().put("k", "v")).revision);
+        await member.close();`,
       );
       const file = join(folder, "one-file", "main.mjs");
       await build({ input: main, platform: "node", output: { file, format: "esm" } });
@@ -162,6 +166,8 @@ describe("a program bundled into one file", () => {
         expect.stringMatching(/^INVALID_REQUEST the etcd API .* mark d-engine as external/),
         expect.stringMatching(/^INVALID_REQUEST a threaded engine .* mark d-engine as external/),
         expect.stringMatching(/^INVALID_REQUEST work: .* mark d-engine as external/),
+        expect.stringMatching(/^the engine runs on the application's thread.* inThread: false/),
+        "1",
         "",
       ]);
     },

@@ -12,3 +12,8 @@ export function engineSettingsOf(given: SharedConfig & ClaimingConfig): Claiming
   } = given;
   return config;
 }
+
+/** Whether an engine with these settings serves other machines. */
+export function listens({ listen, initialCluster, join }: SharedConfig): boolean {
+  return (listen ?? initialCluster ?? join) !== undefined;
+}

@@ -26,6 +26,7 @@ import {
 import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
+import { listens } from "./engine-settings.js";
 import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
 import { HostFailures } from "./host-failures.js";
 import { HostProbe } from "./host-probe.js";
@@ -64,6 +65,8 @@ const takeoverStaggerMs = 25;
 const temporaryDelayMs = 300;
 /** How long a process leaves the directory to one that takes precedence. */
 const precedenceMs = 2_000;
+/** No ordinary election takes this long. */
+const leaderlessMsMax = 5_000;
 
 /**
  * Decides whether this process hosts the engine for a shared directory or connects to another
@@ -84,6 +87,8 @@ export class HostElection implements SharedSurroundings {
   takeover: Takeover | undefined;
   /** Whether the host has reported that its cluster has no leader. */
   lacksLeader: (() => boolean) | undefined;
+  /** Since when that is so, if there has been a leader before. */
+  leaderlessSinceMs: number | undefined;
   /** Why this process last failed to take over, even if another one has done so since. */
   hostingError: unknown;
   readonly #config: HostElectionConfig;
@@ -162,6 +167,11 @@ export class HostElection implements SharedSurroundings {
     return this.#engine?.hasPeers === true;
   }
 
+  get lacksMajority(): boolean {
+    const sinceMs = this.leaderlessSinceMs;
+    return sinceMs !== undefined && this.#deps.clock.nowMs() - sinceMs >= leaderlessMsMax;
+  }
+
   /** The engine, if this process is currently the host. */
   get engine(): EmbeddedEngine | ThreadedEngine | undefined {
     return this.#engine;
@@ -192,8 +202,7 @@ export class HostElection implements SharedSurroundings {
 
   /** Whether this process serves other machines when it is the host. */
   get listens(): boolean {
-    const { listen, initialCluster, join } = this.#config;
-    return (listen ?? initialCluster ?? join) !== undefined;
+    return listens(this.#config);
   }
 
   /** Whether this process takes backups when it is the host. */

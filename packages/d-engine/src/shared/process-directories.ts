@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { files } from "@d-engine/platform/internal";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
+import { ENGINE_DEFAULTS, nodeClock } from "@d-engine/server";
 import { DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
 import { followTakeovers } from "./follow-takeovers.js";
 import { HostElection } from "./host-election.js";
@@ -89,11 +89,18 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   election.takeover = takeover;
   election.lacksLeader = () =>
     status.current.leader === undefined && (election.hostsMember || !isAlone(status.current));
+  let hasHadLeader = status.current.leader !== undefined;
+  status.subscribe(() => {
+    hasHadLeader ||= status.current.leader !== undefined;
+    if (hasHadLeader && election.lacksLeader?.()) election.leaderlessSinceMs ??= nodeClock.nowMs();
+    else election.leaderlessSinceMs = undefined;
+  });
   const isHonored = (): boolean =>
     status.current.readsRenewalFiles === true && isAlone(status.current);
   election.standby = new DirectoryStandby({
     lockDirectory,
     isHonored,
+    isRelayed: () => election.hostsMember || !isAlone(status.current),
     isLoneHost: () => election.engine !== undefined && isIsolated(status.current),
     pauses: [takeover, election.silentHost!],
     renewsForTakeover: () => takeover.allowsRenewalFiles && cannotLoseLeases(),

@@ -1,12 +1,24 @@
+import { channel } from "node:diagnostics_channel";
 import { createRequire } from "node:module";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { checkedCredentials } from "@d-engine/backup/internal";
 import { EngineError } from "@d-engine/core";
-import { type Logger, receivedError } from "@d-engine/server";
-import { sameHeapLimits } from "@d-engine/server/internal";
+import { type guardedHooks, receivedError } from "@d-engine/server";
+import { sameHeapLimits, VERSION } from "@d-engine/server/internal";
 import { credentialsReply } from "./credential-bridge.js";
 import { writeLine } from "./line-sender.js";
 import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";
+
+/** Whether an error of a start means that no thread could run the engine. */
+export function isThreadFailure(error: unknown): error is Error {
+  return error instanceof Error && threadFailure in error;
+}
+
+const threadFailure = Symbol("threadFailure");
+
+function markAsThreadFailure(error: Error): Error {
+  return Object.defineProperty(error, threadFailure, { value: true });
+}
 
 /** Manages the lifecycle of an engine's worker thread. */
 export class EngineThread {
@@ -18,8 +30,8 @@ export class EngineThread {
 
   /** @throws EngineError `INVALID_REQUEST` if the settings cannot be cloned */
   constructor(
-    start: Omit<WorkerStart, "unreadLines" | "asksForCredentials" | "handsOver">,
-    logger: Logger | undefined,
+    start: Omit<WorkerStart, "unreadLines" | "asksForCredentials" | "handsOver" | "version">,
+    { logger, onProgress }: ReturnType<typeof guardedHooks>,
   ) {
     const { backupCredentials: given, onHandOver, ...config } = start.config;
     const provider = typeof given === "function" ? given : undefined;
@@ -29,15 +41,22 @@ export class EngineThread {
     const unread = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const workerData: WorkerStart = {
       ...start,
+      version: VERSION,
       config: { ...config, backupCredentials: fixed },
       asksForCredentials: provider !== undefined,
       handsOver: onHandOver !== undefined,
       unreadLines: logger === undefined ? undefined : unread,
     };
-    this.#worker = startWorker(workerData);
+    try {
+      this.#worker = startWorker(workerData);
+    } catch (error) {
+      throw markAsThreadFailure(error as Error);
+    }
+    let hasStarted = false;
     let end: { readonly error: Error | undefined } | undefined;
     this.#worker.on("error", (error: Error) => {
-      end = { error };
+      // Errors of the engine's start arrive as messages.
+      end = { error: hasStarted ? error : markAsThreadFailure(error) };
     });
     this.ended = new Promise((resolve) => {
       this.#worker.once("exit", (code) => {
@@ -48,6 +67,11 @@ export class EngineThread {
       this.#worker.on("message", (message: WorkerMessage) => {
         if (message.kind === "line") {
           if (logger !== undefined) writeLine(logger, unread, message.line);
+        } else if (message.kind === "progress") {
+          onProgress?.(message.progress);
+        } else if (message.kind === "event") {
+          const { name, fields, error } = message;
+          channel(name).publish({ ...fields, ...(error && { error: receivedError(error) }) });
         } else if (message.kind === "warning") {
           process.emitWarning(message.message, message.type, message.code);
         } else if (message.kind === "credentials") {
@@ -59,6 +83,7 @@ export class EngineThread {
         } else {
           // From now on, only in-flight calls keep the process alive.
           this.#worker.unref();
+          hasStarted = true;
           resolve(message.started);
         }
       });

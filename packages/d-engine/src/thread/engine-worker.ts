@@ -1,6 +1,8 @@
+import { subscribe } from "node:diagnostics_channel";
 import { parentPort, workerData } from "node:worker_threads";
 import { invariant } from "@d-engine/core";
 import { ENGINE_DEFAULTS, sentError } from "@d-engine/server";
+import { DIAGNOSTICS_CHANNELS, VERSION } from "@d-engine/server/internal";
 import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
 import { parentProvider } from "./credential-bridge.js";
 import { LineSender } from "./line-sender.js";
@@ -13,8 +15,9 @@ import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
 invariant(parentPort !== null, "this module must run as a worker thread");
 const parent = parentPort;
-const { config, asksForCredentials, handsOver, localReads, port, unreadLines } =
+const { config, asksForCredentials, handsOver, localReads, port, unreadLines, version } =
   workerData as WorkerStart;
+invariant(version === VERSION, `the package has changed from version ${version} to ${VERSION}`);
 const post = (message: WorkerMessage): void => parent.postMessage(message);
 
 // The application's listeners are in the parent thread, which also prints the warning.
@@ -29,6 +32,13 @@ process
     });
   });
 
+for (const name of DIAGNOSTICS_CHANNELS) {
+  subscribe(name, (message) => {
+    const { error, ...fields } = message as { readonly error?: Error };
+    post({ kind: "event", name, fields, error: error && sentError(error) });
+  });
+}
+
 /** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
 async function runEngine(): Promise<Error | undefined> {
   try {
@@ -38,6 +48,7 @@ async function runEngine(): Promise<Error | undefined> {
       ...(asksForCredentials && { backupCredentials: parentProvider(parent) }),
       ...(handsOver && { onHandOver: () => post({ kind: "handOver" }) }),
       logger,
+      onProgress: (progress) => post({ kind: "progress", progress }),
     };
     const engine = await EmbeddedEngine.start(own);
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;

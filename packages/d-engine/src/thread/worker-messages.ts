@@ -1,6 +1,6 @@
 import type { MessagePort } from "node:worker_threads";
 import type { BackupCredentials } from "@d-engine/backup/internal";
-import type { EngineErrorCode, NodeIdentity } from "@d-engine/core";
+import type { EngineErrorCode, NodeIdentity, RecoveryProgress } from "@d-engine/core";
 import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
 import type { ClaimingConfig } from "../embedded-engine.js";
 
@@ -12,6 +12,8 @@ export interface WorkerStart {
   /** Whether the parent thread has an `onHandOver`. */
   readonly handsOver: boolean;
   readonly localReads: boolean;
+  /** The version that the parent thread runs. A deploy may have replaced the files since. */
+  readonly version: string;
   /** The channel to the parent thread's clients. */
   readonly port: MessagePort;
   /** Shared counter of log lines sent but not yet written; `undefined` if there is no logger. */
@@ -39,6 +41,14 @@ export interface SentLine {
 export type WorkerMessage =
   | { readonly kind: "handOver" }
   | { readonly kind: "started"; readonly started: StartedWorker }
+  | { readonly kind: "progress"; readonly progress: RecoveryProgress }
+  /** A message of a diagnostics channel. Its `error`, if any, travels beside it. */
+  | {
+      readonly kind: "event";
+      readonly name: string;
+      readonly fields: object;
+      readonly error: SentError | undefined;
+    }
   | { readonly kind: "line"; readonly line: SentLine }
   | {
       readonly kind: "warning";

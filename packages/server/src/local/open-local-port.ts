@@ -7,6 +7,10 @@ import { nodeClient, sharedPeersOf } from "../node-client.js";
 import type { StartedKvNode } from "../started-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
 import { LocalPort } from "./local-port.js";
+import { RenewalRelay } from "./standby/renewal-relay.js";
+
+/** Leaves time for another attempt, if the leader has gone silent. */
+const relayTimeoutMs = 1_500;
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
@@ -54,8 +58,18 @@ export async function openLocalPort(
   });
   monitor?.addRepair(() => port.listen());
   guests.look();
+  const relay = new RenewalRelay({
+    lockDirectory,
+    system,
+    renew: (id) => client.execute({ kind: "leaseKeepAlive", id }, { timeoutMs: relayTimeoutMs }),
+    warn: (error) => logger.warn("failed to renew the lease of a blocked process", { error }),
+  });
+  const endRelay = node.driver.ticks.subscribe(() => {
+    if (!node.isOnlyMember && node.store.leaseCount > 0) relay.tick();
+  });
   return {
     close: async (isLocked) => {
+      endRelay();
       await port.close(isLocked);
       guests.close();
       // Not awaited: it settles when the node closes, after pending calls have had time to finish.

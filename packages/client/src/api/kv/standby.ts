@@ -1,10 +1,10 @@
 /**
  * Keeps leases alive while an event loop is blocked, so that their renewals cannot reach the log
- * (rule: standby-renewals). Only an engine without peers has one.
+ * (rule: standby-renewals). In a cluster, only `outlastBlocks` has an effect, and only while the member runs.
  * @internal
  */
 export interface Standby {
-  /** Whether `outlastBlocks` has an effect at the moment. */
+  /** Whether `outlastBlocks` is sure to have an effect at the moment. */
   readonly isAvailable: boolean;
   /** The total time for which a host was starting or busy. Default timeouts do not count it. */
   readonly pausedMs: number;

@@ -12,6 +12,7 @@ import { bestEffort } from "@d-engine/storage/internal";
 import {
   BUSY_NAME,
   type RenewalFile,
+  receiptPath,
   renewalPath,
   renewInFile,
   writeTime,
@@ -36,6 +37,8 @@ export interface DirectoryStandbySetup extends Omit<StandbyThreadSetup, "busyPat
 
 /** While its renewal is overdue, a lease is checked this many times per credit. */
 const checksPerCredit = 4;
+/** A renewal that a member has confirmed is trusted for this fraction of the TTL, like any other. */
+const receiptCredit = 0.9;
 
 /**
  * Renews this process's leases through files in the data directory: from the main thread while
@@ -73,8 +76,10 @@ export class DirectoryStandby implements Standby {
   }
 
   watch({ id, ttlMs }: { readonly id: number; readonly ttlMs: number }): StandbyRenewal {
+    const path = renewalPath(this.#setup.lockDirectory, id);
     const file: RenewalFile = {
-      path: renewalPath(this.#setup.lockDirectory, id),
+      path,
+      receipt: { path: receiptPath(path), creditMs: Math.floor(ttlMs * receiptCredit) },
       creditMs: Math.floor(ttlMs * STANDBY_CREDIT),
       untilMs: new BigInt64Array(new SharedArrayBuffer(16)),
     };

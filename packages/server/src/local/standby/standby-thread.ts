@@ -4,7 +4,7 @@ import { realTime, type Timer } from "@d-engine/core";
 import { filesSync, fileThreads, TASK_INTERVAL_MS } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/storage";
 import { bestEffort } from "@d-engine/storage/internal";
-import { type RenewalFile, renewInFile, writeTime } from "./renewal-file.js";
+import { type RenewalFile, renewInFile, renewThroughMember, writeTime } from "./renewal-file.js";
 
 const timing = {
   /** How often the main thread shows that it runs, and the standby thread checks that. */
@@ -18,6 +18,8 @@ export interface StandbyThreadSetup {
   readonly busyPath: string;
   /** Whether the host reads renewal files. */
   readonly isHonored: () => boolean;
+  /** Whether the host is a member of a cluster, which passes them on to the leader. */
+  readonly isRelayed?: () => boolean;
   /** Whether other processes may rely on `busyPath`, because this one is a host without peers. */
   readonly isLoneHost: () => boolean;
 }
@@ -26,7 +28,7 @@ interface TaskData {
   /** The lease to renew, or the path of the file that shows the host to be busy. */
   readonly target: RenewalFile | string;
   readonly timing: typeof timing;
-  /** When the main thread last ran, and the two flags of the setup as of then. */
+  /** When the main thread last ran, and the three flags of the setup as of then. */
   readonly state: BigInt64Array;
 }
 
@@ -41,7 +43,7 @@ export function monotonicMs(): number {
  */
 export class StandbyThread {
   readonly #setup: StandbyThreadSetup;
-  readonly #state = new BigInt64Array(new SharedArrayBuffer(24));
+  readonly #state = new BigInt64Array(new SharedArrayBuffer(32));
   readonly #release = fileThreads.hold(warnOfFailure);
   /** For each target, the function that ends its task. */
   readonly #tasks = new Map<TaskData["target"], () => void>();
@@ -54,7 +56,7 @@ export class StandbyThread {
   }
 
   add(target: TaskData["target"]): void {
-    const source = `(${standIn}).bind(undefined, ${writeTime}, ${renewInFile})`;
+    const source = `(${standIn}).bind(undefined, ${writeTime}, ${renewInFile}, ${renewThroughMember})`;
     const data: TaskData = { target, timing, state: this.#state };
     this.#tasks.set(target, fileThreads.repeat({ source, data }));
   }
@@ -71,10 +73,11 @@ export class StandbyThread {
   }
 
   #beat(): void {
-    const { busyPath, isHonored, isLoneHost } = this.#setup;
+    const { busyPath, isHonored, isLoneHost, isRelayed } = this.#setup;
     const nowMs = monotonicMs();
     const lastMs = Number(Atomics.exchange(this.#state, 0, BigInt(nowMs)));
     Atomics.store(this.#state, 1, BigInt(isHonored()));
+    Atomics.store(this.#state, 3, BigInt(isRelayed?.() === true));
     const wasLoneHost = Atomics.exchange(this.#state, 2, BigInt(isLoneHost())) === 1n;
     if (wasLoneHost && nowMs - lastMs >= timing.blockedMs)
       bestEffort(() => filesSync.rm(busyPath, { force: true }));
@@ -95,6 +98,7 @@ function warnOfFailure({ message: why }: Error): void {
 function standIn(
   write: typeof writeTime,
   renew: typeof renewInFile,
+  relay: typeof renewThroughMember,
   own: typeof globalThis,
   fs: typeof Fs,
   { target, timing, state }: TaskData,
@@ -107,5 +111,7 @@ function standIn(
     if (Atomics.load(state, 2)) write(fs, target, nowMs);
   } else if (Atomics.load(state, 1)) {
     renew(target, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
+  } else if (Atomics.load(state, 3)) {
+    relay(fs, target, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
   }
 }

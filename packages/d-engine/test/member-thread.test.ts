@@ -1,0 +1,37 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
+import { EmbeddedEngine, ThreadedEngine } from "../src/index.js";
+import { HostElection } from "../src/shared/host-election.js";
+import type { SharedConfig } from "../src/shared/shared-engine.js";
+import { temporaryDirectory } from "./engine-in.js";
+import { freeAddress } from "./used-directories.js";
+
+// The worker thread runs the build output.
+beforeAll(() => ensureBuilt());
+
+async function host(settings: Partial<SharedConfig>) {
+  const election = await HostElection.open({ dataDir: temporaryDirectory(), ...settings });
+  onTestFinished(() => election.close());
+  return election;
+}
+
+it("gives an engine its own thread if it listens, unless the program says otherwise", async () => {
+  expect((await host({ listen: await freeAddress() })).engine).toBeInstanceOf(ThreadedEngine);
+  const shared = await host({ listen: await freeAddress(), inThread: false });
+  expect(shared.engine).toBeInstanceOf(EmbeddedEngine);
+  expect((await host({})).engine).toBeInstanceOf(EmbeddedEngine);
+});
+
+it("still tells the program of progress and events from that thread", async () => {
+  const [onProgress, onRole] = [vi.fn(), vi.fn()];
+  subscribe("d-engine:role-change", onRole);
+  onTestFinished(() => void unsubscribe("d-engine:role-change", onRole));
+  const settings = { dataDir: temporaryDirectory(), listen: await freeAddress() };
+  const first = await host(settings);
+  await first.client().put("a", "1");
+  await first.close();
+  expect(onRole.mock.calls.map(([{ role }]) => role)).toContain("leader");
+  await host({ ...settings, onProgress });
+  expect(onProgress).toHaveBeenCalled();
+});
