@@ -1,5 +1,6 @@
-import { type EngineErrorCode, isEngineError } from "@d-engine/core";
+import { isEngineError } from "@d-engine/core";
 import { ConfigError } from "../config/config-error.js";
+import { FINAL_CODES } from "../final-errors.js";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 
@@ -7,18 +8,6 @@ export interface ReportOptions {
   readonly json: boolean;
   readonly effect: "reads" | "writes" | "serves";
 }
-
-/** Errors that a restart cannot fix. A dedicated exit code lets supervisors stop retrying. */
-const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
-  "INVALID_REQUEST",
-  "DATA_CORRUPTION",
-  // Restarting after this error would silently create an empty store.
-  "DATA_DIR_LOST",
-  "VERSION_MISMATCH",
-  "STORAGE_PERMISSION_DENIED",
-  "NODE_REMOVED",
-  "NODE_REPLACED",
-] as const);
 
 /**
  * Prints a command's error as one line on stderr, in JSON if requested. Anything other than an
@@ -30,7 +19,7 @@ export function reportError(error: unknown, io: CliIo, { json, effect }: ReportO
     return EXIT.failed;
   }
   const { code, message } = error;
-  const failed = effect === "serves" && finalCodes.has(code) ? EXIT.final : EXIT.failed;
+  const failed = effect === "serves" && FINAL_CODES.has(code) ? EXIT.final : EXIT.failed;
   if (error instanceof ConfigError) return reportConfig(error, io, json) ?? failed;
   const outcome = effect === "writes" ? error.outcome : "rejected";
   const unknown = outcome === "unknown";

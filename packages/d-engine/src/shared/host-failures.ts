@@ -1,5 +1,6 @@
 import { type Clock, isEngineError } from "@d-engine/core";
 import { isResourceShortage } from "@d-engine/core/internal";
+import { FINAL_CODES } from "../final-errors.js";
 
 /** The last host releases its ports only after the directory, so a successor tries this often. */
 const bindAttemptsMax = 10;
@@ -9,13 +10,6 @@ const failedReadsMax = 3;
 const removedMsMax = 10_000;
 /** Refusals that are further apart belong to different removals. */
 const refusalGapMsMax = 60_000;
-/** Errors that a retry cannot fix. */
-const permanent: ReadonlySet<string> = new Set([
-  "DATA_CORRUPTION",
-  "DATA_DIR_LOST",
-  "INVALID_REQUEST",
-  "STORAGE_PERMISSION_DENIED",
-]);
 
 /** Decides which failures of a host end the shared engine. After any other, the process tries again. */
 export class HostFailures {
@@ -39,15 +33,15 @@ export class HostFailures {
     if (!isEngineError(error) || isResourceShortage(error)) return false;
     if (error.code === "INVALID_ADDRESS") return ++this.#failedBinds >= bindAttemptsMax;
     if (error.code === "NODE_REMOVED") return this.#staysRemoved();
-    return permanent.has(error.code);
+    // A newer process may host what this one cannot open, so a deploy must not end this one.
+    return FINAL_CODES.has(error.code) && error.code !== "VERSION_MISMATCH";
   }
 
   /** Whether the engine would start again, only to stop with the same failure. */
   wouldRecur(failure: Error | undefined): boolean {
     if (!isEngineError(failure) || isResourceShortage(failure)) return false;
     const { code, message } = failure;
-    if (code === "NODE_REMOVED") return this.#staysRemoved();
-    if (code !== "STORAGE_IO_ERROR") return code === "DATA_DIR_LOST" || code === "DATA_CORRUPTION";
+    if (code !== "STORAGE_IO_ERROR") return FINAL_CODES.has(code) && this.isPermanent(failure);
     // A bad sector fails every scrub. The error may come from a thread, which keeps only its text.
     const file = /\d+\.pages\b/.exec(message)?.[0];
     if (file === undefined) return false;
