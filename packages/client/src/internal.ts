@@ -57,6 +57,7 @@ export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client
 export { dequeue, type Enqueued, enqueue } from "./api/kv/enqueue.js";
 export { type Exchange, type Exchanged, exchange } from "./api/kv/exchange.js";
 export type {
+  AddressPin,
   KvOutcome,
   KvWriteOutcome,
   ReservedWrite,
@@ -75,6 +76,7 @@ export {
 } from "./api/kv/standby.js";
 export { checkTtl, expiresAtOf, isTime } from "./api/kv/ttl.js";
 export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
+export { leadOverMajority, type MemberClock } from "./api/member-clocks.js";
 export { type ClusterState, RecipeScope } from "./api/recipe-scope.js";
 export { isFull, isStoreFull, RETRY_PAUSE_MAX_MS, retriesAfter } from "./api/retry.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";

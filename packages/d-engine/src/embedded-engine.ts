@@ -38,6 +38,7 @@ import {
   type HostDuty,
   InProcessStandby,
   LOCK_NAME,
+  readMemberClocks,
   startMemoryNode,
 } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
@@ -114,7 +115,12 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     this.#started = started;
     const logger = started.logger === silentLogger ? undefined : started.logger;
     const clusterState = () => this.clusterState;
-    this.#recipes = new RecipeScope(() => this.#newClient(), { logger, clusterState });
+    const memberClocks = () => readMemberClocks(started.node, started.security);
+    this.#recipes = new RecipeScope(() => this.#newClient(), {
+      logger,
+      clusterState,
+      memberClocks,
+    });
     this.#standby = new InProcessStandby(started.node);
     const { clock } = started.node.driver.time;
     this.#date = started.directory === undefined ? TestDate.attach(clock) : undefined;
@@ -148,6 +154,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
         auth: () => this.auth,
         metrics: () => this.metrics(),
         status,
+        memberClocks,
         handOver,
       },
       nodeClock,

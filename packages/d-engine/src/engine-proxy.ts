@@ -1,5 +1,6 @@
 import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
-import { traced } from "@d-engine/client/internal";
+import { type MemberClock, traced } from "@d-engine/client/internal";
+import { isEngineError } from "@d-engine/core";
 import type { DriverMetrics } from "@d-engine/server";
 import { adminOver, authOver, type ControlPort } from "@d-engine/server/internal";
 import { EngineHandle } from "./engine-handle.js";
@@ -28,6 +29,16 @@ export abstract class EngineProxy extends EngineHandle {
     this.admin = adminOver(node.control);
     this.auth = authOver(node.control);
   }
+
+  /** See `RecipeScope.memberClocks`. @internal */
+  protected readonly memberClocks = async (): Promise<readonly MemberClock[]> => {
+    try {
+      return (await this.control({ method: "memberClocks", args: [] })) as MemberClock[];
+    } catch (error) {
+      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
+      return [];
+    }
+  };
 
   /** The `host:port` that the node listens on, or `undefined` if it is not listening. */
   get address(): string | undefined {

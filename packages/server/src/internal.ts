@@ -36,6 +36,7 @@ export {
   removeHolderSync,
   storageError,
 } from "@d-engine/storage/internal";
+export { readMemberClocks } from "./admin/member-clocks.js";
 export { isUsableBcrypt } from "./auth/bcrypt.js";
 export { Callers } from "./auth/callers.js";
 export { openLoginFile } from "./auth/login-file.js";
@@ -75,6 +76,7 @@ export { isHolderSuspended, isSuspended } from "./local/suspended.js";
 export { sameHeapLimits } from "./memory-limits.js";
 export { callerLink } from "./node-client.js";
 export { recordedDamage } from "./observability/damage-reporter.js";
+export { DIAGNOSTICS_CHANNELS } from "./observability/diagnostics.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX, readingsText } from "./observability/node-registry.js";
 export {
@@ -107,6 +109,7 @@ export { PeerSecret } from "./security/peer-secret.js";
 export { startGrpcServer } from "./services/grpc-server.js";
 export type { StartSurroundings } from "./settings/start-hooks.js";
 export { startMemoryNode } from "./start-kv-node.js";
+export { VERSION } from "./version.js";
 export { callCapacity } from "./wire/call-memory.js";
 export { streamLimitsByMemory } from "./wire/limits.js";
 export { usableListenAddress } from "./wire/listen-address.js";

@@ -73,7 +73,7 @@ function peerClient(node: LocalNode, options: ConnectOptions): RemoteClient {
 }
 
 /** A peer's address may since belong to another cluster, so every call names this one. */
-function peerOptions(node: LocalNode, { clientTls: tls }: Security): ConnectOptions {
+export function peerOptions(node: LocalNode, { clientTls: tls }: Security): ConnectOptions {
   const token = new ProgramToken(node);
   return { clusterId: node.identity.clusterId, token: memberToken(() => token.current()), tls };
 }

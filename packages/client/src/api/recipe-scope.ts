@@ -1,6 +1,7 @@
 import { type Clock, EngineError, type Logger } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
+import type { MemberClock } from "./member-clocks.js";
 
 /**
  * `alone` is a node without other members. A member is `starting` until it first knows of a leader, and
@@ -22,6 +23,8 @@ export class RecipeScope {
   /** The program's logger, if it has passed one. It never throws. */
   readonly logger: Logger | undefined;
   readonly clusterState: (() => ClusterState) | undefined;
+  /** Asks the members for the time. An older host lists none. */
+  readonly memberClocks: (() => Promise<readonly MemberClock[]>) | undefined;
   readonly #newClient: () => AbstractKvClient;
   readonly #listeners = new BusyMap<unknown, StopListener>();
   #leaseOwner: AbstractKvClient | undefined;
@@ -36,9 +39,11 @@ export class RecipeScope {
       engine,
       logger,
       clusterState,
-    }: Partial<Pick<RecipeScope, "engine" | "logger" | "clusterState">> = {},
+      memberClocks,
+    }: Partial<Pick<RecipeScope, "engine" | "logger" | "clusterState" | "memberClocks">> = {},
   ) {
     this.clusterState = clusterState;
+    this.memberClocks = memberClocks;
     this.logger = logger;
     this.#newClient = newClient;
     this.engine = engine ?? this;

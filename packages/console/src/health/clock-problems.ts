@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { dateMsOf, recipePrefix } from "@d-engine/coordination/internal";
+import { AbstractKvClient, leadOverMajority } from "@d-engine/client/internal";
+import { dateMsOf, recipePrefix, scopeOf } from "@d-engine/coordination/internal";
 import { readNewestWorker } from "@d-engine/jobs/internal";
 import type { AnyQueueStatus } from "../queue-types.js";
 import type { Problem } from "./health-types.js";
@@ -9,8 +9,33 @@ import { spanText } from "./problems.js";
 /** Clocks that are synchronized differ by far less. */
 const leadMsMax = 30_000;
 
-/** Reports each machine with a worker that has registered in this process's future. */
+/** Reports the clocks that are far ahead: those of the members, of this process and of the workers. */
 export async function readClockProblems(
+  client: EngineClient,
+  queues: readonly AnyQueueStatus[],
+): Promise<Problem[]> {
+  const ofMembers = await readMemberProblems(client);
+  return ofMembers.length > 0 ? ofMembers : await readWorkerProblems(client, queues);
+}
+
+async function readMemberProblems(client: EngineClient): Promise<Problem[]> {
+  const scope = scopeOf(client);
+  if (scope?.memberClocks === undefined || scope.clusterState?.() === "alone") return [];
+  const now = dateMsOf(AbstractKvClient.clockOf(client));
+  const clocks = await scope.memberClocks();
+  const named = clocks.map(({ id, wallMs = 0 }) => [`member ${id}`, wallMs] as const);
+  const ahead = [...named, ["this process", now] as const].find(
+    ([, wallMs]) => leadOverMajority(wallMs, clocks) > 0,
+  );
+  if (ahead === undefined) return [];
+  const message =
+    `The clock of ${ahead[0]} is ${spanText(leadOverMajority(ahead[1], clocks))} ahead of most members' ` +
+    "clocks, so the jobs that it delays start late. Synchronize the clocks.";
+  return [{ severity: "error", area: "node", message }];
+}
+
+/** Finds each machine with a worker that has registered in this process's future. */
+async function readWorkerProblems(
   client: EngineClient,
   queues: readonly AnyQueueStatus[],
 ): Promise<Problem[]> {
@@ -25,6 +50,6 @@ export async function readClockProblems(
     area: "node",
     message:
       `The clock of a worker on ${machine ?? "another machine"} is at least ${spanText(since - now)} ahead of ` +
-      "this process's clock, so it starts delayed jobs and ends sleeps early. Synchronize the clocks.",
+      "this process's clock, so delayed jobs and sleeps may not keep their times. Synchronize the clocks.",
   }));
 }

@@ -28,8 +28,9 @@ export interface SharedConfig extends EngineConfig {
   readonly mayHost?: boolean;
   /**
    * Whether the engine runs in its own thread when this process hosts it, so that other processes
-   * don't wait while this one is busy.
-   * @defaultValue false
+   * and machines don't wait while this one is busy. If you leave it out and no thread can be started, as in
+   * a bundle, the engine runs on your thread and warns.
+   * @defaultValue true with `listen`, `initialCluster` or `join`, otherwise false
    */
   readonly inThread?: boolean;
   /**
@@ -76,6 +77,7 @@ export class SharedEngine extends EngineProxy implements Engine {
       engine: election,
       logger,
       clusterState,
+      memberClocks: this.memberClocks,
     });
   }
 

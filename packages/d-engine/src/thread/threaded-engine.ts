@@ -4,6 +4,7 @@ import { RecipeScope, withCaller } from "@d-engine/client/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   ENGINE_DEFAULTS,
+  guardedHooks,
   guardedLogger,
   localSystem,
   nodeClock,
@@ -20,8 +21,8 @@ import { type StartArgument, startConfigOf } from "../start-config.js";
 import { EngineThread } from "./engine-thread.js";
 import { ThreadView } from "./thread-view.js";
 
-/** The settings of an `EmbeddedEngine`, except for `onProgress`. */
-export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
+/** The settings of an `EmbeddedEngine`, and one for the thread. */
+export interface ThreadedConfig extends EngineConfig {
   /**
    * Whether your thread caches up to 16 MiB of the keys that it reads, so that a repeated `get` can
    * skip the round trip to the engine. This applies to `eventual` reads, and to `lease` reads while
@@ -59,12 +60,17 @@ export class ThreadedEngine extends EngineProxy implements Engine {
     this.#thread = thread;
     const logger = config.logger && guardedLogger(config.logger);
     const clusterState = () => this.clusterState;
-    this.#recipes = new RecipeScope(() => this.#newClient(), { logger, clusterState });
+    this.#recipes = new RecipeScope(() => this.#newClient(), {
+      logger,
+      clusterState,
+      memberClocks: this.memberClocks,
+    });
     this.#path = resolve(config.dataDir);
     this.#closeTimeoutMs = config.closeTimeoutMs ?? ENGINE_DEFAULTS.closeTimeoutMs;
     this.#standby = new DirectoryStandby({
       lockDirectory: resolve(config.dataDir, LOCK_NAME),
       isHonored: () => isAlone({ membership: thread.membership.current }),
+      isRelayed: () => this.hasPeers,
       // The engine's thread serves other processes even while this one is blocked.
       isLoneHost: () => false,
     });
@@ -73,7 +79,7 @@ export class ThreadedEngine extends EngineProxy implements Engine {
 
   /**
    * Starts an engine in a new worker thread. The settings are copied to the thread, so they must be
-   * plain values, except for `logger` and `backupCredentials`, which are called in your thread.
+   * plain values, except for `logger`, `onProgress` and `backupCredentials`, which are called in your thread.
    *
    * @throws EngineError the same errors as `EmbeddedEngine.start`, and `INVALID_REQUEST` if the
    *   settings cannot be cloned
@@ -83,12 +89,12 @@ export class ThreadedEngine extends EngineProxy implements Engine {
     beside?: Omit<ThreadedConfig, "dataDir">,
   ): Promise<ThreadedEngine> {
     const given = startConfigOf<ThreadedConfig>(config, beside);
-    const { logger, signal, localReads = true, ...settings } = given;
+    const { logger, onProgress, signal, localReads = true, ...settings } = given;
     signal?.throwIfAborted();
     const { port1, port2 } = new MessageChannel();
     const thread = new EngineThread(
       { config: settings, localReads, port: port2 },
-      logger && guardedLogger(logger),
+      guardedHooks({ logger, onProgress }),
     );
     const onAbort = (): void => thread.terminate();
     signal?.addEventListener("abort", onAbort, { once: true });

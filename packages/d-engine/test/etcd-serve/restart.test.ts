@@ -9,10 +9,12 @@ it("keeps the watch of an etcd3 client whose login is older than its TTL through
   const { clientUrl, flags } = await bed.member("one");
   const start = () => bed.start([...flags, "--auth-token-ttl=3"]);
   const first = await start();
-  await first.auth.addUser("root", { password: "secret-password" });
-  await first.auth.grantRole("root", "root");
-  await first.auth.enable();
   const auth = { username: "root", password: "secret-password" };
+  const anonymous = new Etcd3({ hosts: clientUrl });
+  bed.defer(() => anonymous.close());
+  await anonymous.role("root").create();
+  await (await anonymous.user("root").create(auth.password)).addRole("root");
+  await anonymous.auth.authEnable();
   const etcd = new Etcd3({ hosts: clientUrl, auth });
   bed.defer(() => etcd.close());
   const heard: string[] = [];
@@ -24,8 +26,10 @@ it("keeps the watch of an etcd3 client whose login is older than its TTL through
   await expect.poll(isUsedPastExpiry).toBe(true);
 
   await first.close();
-  const second = await start();
-  await second.client().put("config", "new");
+  await start();
+  const writer = new Etcd3({ hosts: clientUrl, auth });
+  bed.defer(() => writer.close());
+  await writer.put("config").value("new");
   await expect.poll(() => heard).toEqual(["new"]);
 
   const path = join(bed.folder, "one/lock/logins");

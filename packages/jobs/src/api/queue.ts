@@ -614,7 +614,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   #insert(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
     const store = this.#store;
-    if (tx) return store.changesIn(tx).inTurn(store, (change) => addJobs(change, jobs));
+    if (tx) return store.changesIn(tx).inTurn(store, (change) => addJobs(change, jobs, tx));
     return traced(this.#adder.add(jobs));
   }
 

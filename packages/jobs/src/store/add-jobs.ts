@@ -1,8 +1,10 @@
+import type { Transaction } from "@d-engine/coordination";
 import { hasReplica, readReplica } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
 import { newOrder } from "../core/sortable.js";
 import { addDeduped, countNewDeduped } from "./dedupe.js";
+import type { QueueReader } from "./draft.js";
 import { changed, type JobRecord, parseRecord } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
 import type { QueueChange } from "./queue-change.js";
@@ -31,15 +33,16 @@ export async function checkRoom(change: QueueChange, count: number): Promise<voi
   );
 }
 
-/** Adds the jobs whose ids are free. If it throws, it has added none. */
+/** Adds the jobs whose ids are free. If it throws, it has added none. `tx` is the user's transaction. */
 export async function addJobs(
   change: QueueChange,
   jobs: readonly PreparedJob[],
+  tx?: Transaction,
 ): Promise<AddResult[]> {
   change.mayEvict = true;
   const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
-  if (change.isShared && unnamed.length === jobs.length && hasReplica(change.store.client)) {
-    const added = await addUnconfirmed(change, jobs);
+  if (tx && hasReplica(change.store.client) && jobs.every(({ record }) => !record.dedupe)) {
+    const added = await addUnconfirmed(change, jobs, tx);
     if (added !== undefined) return added;
   }
   const [free, deduped] = await Promise.all([
@@ -77,20 +80,43 @@ async function readLocalView({ store: { client, keys } }: QueueChange) {
 }
 
 /**
- * Adds jobs without asking other members, unless the queue seems full. The stale revision only makes
- * their ids unique. They get their places when the user's transaction commits.
+ * Adds jobs without asking other members, unless the queue seems full or an id taken. The stale revision only
+ * makes them unique. They get their places when the user's transaction commits.
  */
 async function addUnconfirmed(
   change: QueueChange,
   jobs: readonly PreparedJob[],
+  tx: Transaction,
 ): Promise<AddResult[] | undefined> {
   if (!localViews.has(change)) localViews.set(change, readLocalView(change));
   const view = await localViews.get(change);
   if (view === undefined || change.added.size + jobs.length > view.capacity) return undefined;
-  return jobs.map(({ record, json }) => {
-    const id = newOrder(change.store.clock, view.revision);
-    return { id: change.insert(id, record, json), added: true };
+  if (jobs.some(({ id }) => id !== undefined && change.added.has(id))) return undefined;
+  if (!(await seemFree(change.store, jobs))) return undefined;
+  // As reads of the transaction, these belong to its snapshot, and its commit checks them.
+  const guards = await Promise.all(guardsOf(change.store, jobs).map((key) => tx.get(key)));
+  if (guards.some((value) => value !== undefined)) return undefined;
+  return jobs.map(({ id, record, json }) => {
+    const nonce = newOrder(change.store.clock, view.revision);
+    const unique = id === undefined ? record : changed(record, { nonce });
+    return { id: change.insert(id ?? nonce, unique, json), added: true };
   });
+}
+
+/** More ids are cheaper to check in one confirmed read. */
+const localIdsMax = 32;
+
+/** Whether the jobs' ids differ, and are free in this machine's copy. The commit must check that again. */
+export async function seemFree(store: QueueReader, jobs: readonly PreparedJob[]): Promise<boolean> {
+  const guards = guardsOf(store, jobs);
+  if (guards.length > 2 * localIdsMax || new Set(guards).size < guards.length) return false;
+  const reads = guards.map((key) => readReplica(store.client, key, { countOnly: true }));
+  return (await Promise.all(reads)).every((read) => read?.count === 0);
+}
+
+/** Returns the keys that exist while one of the jobs' ids is taken. */
+function guardsOf({ keys }: QueueReader, jobs: readonly PreparedJob[]): string[] {
+  return jobs.flatMap(({ id }) => (id === undefined ? [] : [keys.job(id), keys.unique(id)]));
 }
 
 /** Returns the given ids that are free, each with the finished job that still has it, if any. */

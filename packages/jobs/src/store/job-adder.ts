@@ -1,8 +1,8 @@
 import { exchange } from "@d-engine/client/internal";
-import { internalsOf, runningOn } from "@d-engine/coordination/internal";
+import { hasReplica, internalsOf, runningOn } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
-import { addJobs, checkRoom } from "./add-jobs.js";
+import { addJobs, checkRoom, seemFree } from "./add-jobs.js";
 import type { Basis } from "./draft.js";
 import { type AddCall, OrderedAdds } from "./ordered-adds.js";
 import { PlainAdds } from "./plain-adds.js";
@@ -94,9 +94,12 @@ export class JobAdder {
   async #write(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
     const plain = this.#plain;
     const { session } = this.#store;
+    const { known } = plain;
+    const mayBeNamed = known !== undefined && hasReplica(this.#store.client);
     const added =
-      plain.known !== undefined && plain.fits(jobs)
-        ? await plain.add(jobs, plain.known, (command) =>
+      known !== undefined &&
+      (plain.fits(jobs) || (plain.fits(jobs, mayBeNamed) && (await seemFree(this.#store, jobs))))
+        ? await plain.add(jobs, known, (command) =>
             session.use((client) => exchange(client, command)),
           )
         : undefined;

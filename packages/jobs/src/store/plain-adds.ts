@@ -1,13 +1,15 @@
 import {
   EXCHANGE_ENTRIES_MAX,
   type Exchange,
+  type ExchangeCondition,
   type Exchanged,
   type ExchangeWrite,
 } from "@d-engine/client/internal";
 import type { AddResult } from "../api/job-types.js";
 import { atMost, ExchangeSupport, unchanged } from "../core/exchanges.js";
-import { STORE_REVISION, sortable } from "../core/sortable.js";
+import { newOrder, STORE_REVISION, sortable } from "../core/sortable.js";
 import type { Basis } from "./draft.js";
+import { changed } from "./job-record.js";
 import { outlastOutage } from "./outlast-outage.js";
 import type { PreparedJob } from "./prepare-job.js";
 import { QueueChange } from "./queue-change.js";
@@ -20,7 +22,7 @@ export const PLAIN_BYTES_MAX = 256 * 1024;
 const learnMsMax = 25_000;
 
 /**
- * Adds jobs that have no id, group, delay or `dedupe` key in one round trip. A transaction must first read the
+ * Adds jobs that have no group, delay or `dedupe` key in one round trip. A transaction must first read the
  * settings, the backlog and a revision. An exchange checks the first two, and the store fills in the third.
  */
 export class PlainAdds {
@@ -35,12 +37,14 @@ export class PlainAdds {
     this.#support = new ExchangeSupport(store.client);
   }
 
-  /** Whether one exchange can add `jobs`, given the settings. */
-  fits(jobs: readonly PreparedJob[]): boolean {
+  /** Whether one exchange can add `jobs`, given the settings. With `mayBeNamed`, they may have ids. */
+  fits(jobs: readonly PreparedJob[], mayBeNamed = false): boolean {
     if (jobs.length > EXCHANGE_ENTRIES_MAX) return false;
     let bytes = 0;
     for (const { id, record } of jobs) {
-      if ((id ?? record.group ?? record.runAt ?? record.dedupe) !== undefined) return false;
+      if ((record.group ?? record.runAt ?? record.dedupe) !== undefined) return false;
+      // The store would take a zero byte in an id for the place of the revision.
+      if (id !== undefined && (!mayBeNamed || /\0|\\u0000/.test(id))) return false;
       bytes += record.bytes;
     }
     return (jobs.length === 1 || bytes <= PLAIN_BYTES_MAX) && this.#support.isAvailable;
@@ -61,7 +65,7 @@ export class PlainAdds {
    */
   async add(
     jobs: readonly PreparedJob[],
-    { config, configRevision }: Required<Basis>,
+    { config, configRevision, revision: seen }: Required<Basis>,
     send: (command: Exchange) => Promise<Exchanged>,
     capacity = jobs.length,
   ): Promise<AddResult[] | undefined> {
@@ -69,7 +73,15 @@ export class PlainAdds {
     const { keys } = this.#store;
     const change = new QueueChange(this.#store, { config, revision: STORE_REVISION });
     const ids: string[] = [];
-    for (const { record, json } of jobs) ids.push(change.addPlain(record, json));
+    const free: ExchangeCondition[] = [];
+    for (const { id, record, json } of jobs) {
+      if (id === undefined) ids.push(change.addPlain(record, json));
+      else {
+        const nonce = newOrder(this.#store.clock, seen);
+        ids.push(change.addPlain(changed(record, { nonce }), json, id));
+        free.push(unchanged(RELATIVE_KEYS.job(id), 0), unchanged(RELATIVE_KEYS.unique(id), 0));
+      }
+    }
     const writes: ExchangeWrite<string>[] = [];
     for (const [whole, write] of change.draft.writes) {
       const key = keys.relative(whole);
@@ -88,12 +100,13 @@ export class PlainAdds {
         unchanged(RELATIVE_KEYS.config, configRevision),
         atMost(RELATIVE_KEYS.open, config.jobsMax - capacity),
       ],
-      changes: [{ conditions: [], writes, hasRevision: true }],
+      changes: [{ conditions: free, writes, hasRevision: true }],
     } as const;
     try {
       const { revision, detail } = await send(command);
       const order = sortable(revision - 1);
-      if (detail.applied[0]) return ids.map((id) => ({ id: order + id.slice(1), added: true }));
+      if (detail.applied[0])
+        return ids.map((id, at) => ({ id: jobs[at]!.id ?? order + id.slice(1), added: true }));
     } catch (error) {
       if (!this.#support.refused(error)) throw error;
     }

@@ -148,9 +148,8 @@ export class QueueChange {
     return id;
   }
 
-  /** Adds a job that has no id, group or delay, without checking for room. Needs a given basis. */
-  addPlain(record: JobRecord, json: string): string {
-    const id = this.order();
+  /** Adds a job that has no group or delay, without checking for room or its id. Needs a given basis. */
+  addPlain(record: JobRecord, json: string, id = this.order()): string {
     this.draft.put(this.store.keys.data(id), json);
     this.#enqueue(id, record);
     return id;

@@ -91,9 +91,14 @@ export class Claimer {
     return this.#mayWait && !this.#hasCompany && !this.needsTxn;
   }
 
+  /** Whether the worker has found nothing to claim since the last wake-up. */
+  get isDry(): boolean {
+    return this.#dryRevision >= this.#wakeRevision;
+  }
+
   /** Whether a worker with a free slot should ask for jobs. */
   shouldAsk(waitsLong: boolean): boolean {
-    return !this.isPaused && (waitsLong || this.#dryRevision < this.#wakeRevision);
+    return !this.isPaused && (waitsLong || !this.isDry);
   }
 
   setConfig(stored: Uint8Array | undefined, revision: number): void {

@@ -24,6 +24,7 @@ import { removalOf } from "../store/retained-journals.js";
 import { FAILED_UNDO_OFFSET } from "../store/undoing.js";
 import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.js";
 import { Chore } from "./chore.js";
+import { ClockLead } from "./clock-lead.js";
 
 /** An attempt whose worker has disappeared. */
 export interface Crash {
@@ -56,6 +57,8 @@ const recoverBytesMax = 2 * 1024 * 1024;
 const trimEvery = { jobs: 200, ms: 1_000 };
 /** Workers begin the same chore this far apart, so that usually only the first has anything to do. */
 const turnMs = 20;
+/** A worker whose clock is ahead looks this often, so that it notices a correction. */
+const aheadPollMs = 5_000;
 
 /**
  * The work that any worker does for its queue: recovering the jobs of dead workers, promoting due
@@ -70,6 +73,7 @@ export class Maintenance {
   readonly #alarms = new Map<string, Timer>();
   readonly #groups = new Set<string>();
   readonly #stopped = new AbortController();
+  readonly #lead: ClockLead;
   #batch = batchMax;
   #finished = 0;
   #recovering: Promise<void> | undefined;
@@ -77,6 +81,7 @@ export class Maintenance {
   constructor(setup: MaintenanceSetup) {
     this.#setup = setup;
     this.#store = setup.store;
+    this.#lead = new ClockLead(setup.store);
     const chore = (work: () => Promise<void>) =>
       new Chore(setup.store.clock, work, (error) => this.#onError(error));
     this.#chores = {
@@ -220,8 +225,11 @@ export class Maintenance {
     const [first] = (await readIndex(store, keys, "delayed", { limit: 1 })).entries;
     const runAt = first === undefined ? NEVER : numberAt(first.position, delayed.length);
     if (runAt > store.now()) return this.#requestAt("delayed", runAt, chore);
+    const leadMs = await this.#lead.leadMs();
+    if (runAt + leadMs > store.now())
+      return chore.request(Math.min(runAt + leadMs - store.now(), aheadPollMs));
     await store.move(async (change) => {
-      const due = { end: delayed + sortable(store.now() + 1), limit: this.#batch };
+      const due = { end: delayed + sortable(store.now() - leadMs + 1), limit: this.#batch };
       const { entries } = await readIndex(store, keys, "delayed", due);
       const jobs = await Promise.all(entries.map((entry) => change.load(store.idOf(entry))));
       for (const [at, job] of jobs.entries()) {

@@ -39,6 +39,7 @@ import type { Notices } from "./steps/attempt-port.js";
 import { JournalCache } from "./steps/journal-cache.js";
 import { SharedWrites } from "./steps/shared-writes.js";
 import { SuspectRamp } from "./suspect-ramp.js";
+import { Turns } from "./turns.js";
 import { WorkerReports } from "./worker-reports.js";
 
 interface WorkerSetup<Data> {
@@ -68,6 +69,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #health: PartHealth;
   readonly #history: HistoryRecorder;
   readonly #intake: Intake;
+  readonly #turns: Turns;
   readonly #exchanges: Chore;
   readonly #cancellations: Chore;
   readonly #pauses: PauseMonitor;
@@ -139,6 +141,12 @@ export class QueueWorker<Data> implements Worker {
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = this.#newPresence(ttlMs);
     this.#intake = this.#newIntake();
+    this.#turns = new Turns({
+      clock,
+      place: this.#presence,
+      isInCluster: () => scope?.clusterState?.() === "led",
+      onTurn: () => this.#intake.request(),
+    });
     this.#maintenance = new Maintenance({
       store,
       rank: () => this.#presence.rank,
@@ -191,7 +199,7 @@ export class QueueWorker<Data> implements Worker {
       presence: this.#presence,
       claimer: this.#claimer,
       running: this.#jobs,
-      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#freeSlots(0)),
+      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#wanted(0)),
       onClaims: (claims, lost) => this.#onClaims(claims, lost),
       onHeldBack: (refusal) => this.#reports.lackOfSpace("the start", refusal),
       onSettled: () => this.#checkDrained(),
@@ -277,6 +285,7 @@ export class QueueWorker<Data> implements Worker {
   #onChanges(changes: readonly RecordChange[], revision: number): void {
     const { keys } = this.#store;
     let wakeRevision = 0;
+    let ticket = revision;
     for (const { key, after } of changes) {
       if (key === keys.config) {
         this.#claimer.setConfig(after?.value, after?.modRevision ?? 0);
@@ -287,6 +296,7 @@ export class QueueWorker<Data> implements Worker {
       else if (key === keys.cancel) this.#cancellations.request();
       else if (key === keys.wake && after === undefined) this.#history.discard();
       else if (key.startsWith(keys.workers)) this.#onCard(key, after?.value);
+      if (key === keys.wake) ticket = after?.version ?? ticket;
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
       // A deleted key is an expired permit, or a worker that has left.
@@ -295,6 +305,7 @@ export class QueueWorker<Data> implements Worker {
       }
     }
     if (wakeRevision === 0) return;
+    if (this.#presence.workers > 1) this.#turns.onWake(ticket, this.#claimer.isDry);
     this.#claimer.wake(wakeRevision);
     this.#intake.request();
   }
@@ -316,11 +327,19 @@ export class QueueWorker<Data> implements Worker {
     });
   }
 
-  #freeSlots(ending: number): number {
+  /** Returns how many jobs to claim while `ending` jobs end. */
+  #wanted(ending: number): number {
     if (this.#state !== "running" || this.#claimer.isPaused) return 0;
     const { handlers } = this.#setup;
     const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
-    const free = Math.max(0, handlers.slots - this.#jobs.size + waiting + ending);
+    const running = this.#jobs.size;
+    let free = Math.max(0, handlers.slots - running + waiting + ending);
+    if (this.#presence.workers > 1) {
+      const [turns, limit] = [this.#turns, this.#claimer.config.concurrency];
+      const share =
+        ending > 0 ? turns.mayReplace(limit, running, ending) : turns.mayClaim(limit, running);
+      free = Math.min(free, share);
+    }
     return handlers.room === undefined ? free : Math.min(free, handlers.room());
   }
 
@@ -333,7 +352,7 @@ export class QueueWorker<Data> implements Worker {
     if (ended.length === 0) return intake.request();
     // Only one claim is in flight at a time.
     const mayClaim = !intake.isAsking && !intake.isInDoubt && !claimer.needsTxn;
-    const count = mayClaim ? Math.min(intake.batch, this.#freeSlots(ended.length)) : 0;
+    const count = mayClaim ? Math.min(intake.batch, this.#wanted(ended.length)) : 0;
     this.#isExchanging = true;
     try {
       const traded = await claimer.exchange(membership, ended, count);
@@ -347,6 +366,7 @@ export class QueueWorker<Data> implements Worker {
       this.#onExchangeFailed(error, membership, ended);
     } finally {
       this.#isExchanging = false;
+      this.#turns.onExchanged();
       this.#turnSoon();
       this.#checkDrained();
     }
@@ -618,6 +638,7 @@ export class QueueWorker<Data> implements Worker {
     this.#pauses.stop();
     this.#host.journals.clear();
     this.#suspects.stop();
+    this.#turns.stop();
     this.#resumption?.cancel();
     await Promise.all([this.#history.close(), this.#presence.close()]);
     await this.#setup.handlers.close?.();

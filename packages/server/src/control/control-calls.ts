@@ -59,6 +59,7 @@ export type ControlMethod =
   | `auth.${keyof typeof AUTH_METHODS}`
   | "metrics"
   | "status"
+  | "memberClocks"
   | "handOver"
   | "openDownload"
   | "readDownload"

@@ -15,6 +15,7 @@ export interface Controlled {
   readonly auth: () => AuthAdmin;
   readonly metrics: () => unknown;
   readonly status: () => EngineStatus;
+  readonly memberClocks?: () => Promise<unknown>;
   /** Leaves the directory to a process that has `duty`. Returns false if the node stays without it. */
   readonly handOver?: (duty: HostDuty) => boolean;
 }
@@ -45,6 +46,8 @@ export class ControlServer {
         return this.#engine.metrics();
       case "status":
         return this.#engine.status();
+      case "memberClocks":
+        return (await this.#engine.memberClocks?.()) ?? [];
       case "handOver":
         return this.#engine.handOver?.(args[0] === "backups" ? "backups" : "listen") ?? false;
       case "openDownload":

@@ -3,6 +3,7 @@ import type { RoleKind } from "@d-engine/core";
 import type { LocalNode, ServeUnary } from "@d-engine/node";
 import { decodeRequest } from "@d-engine/node";
 import { common, create, admin as proto, toBinary } from "@d-engine/proto";
+import { nodeClock } from "@d-engine/storage";
 import { VERSION } from "../version.js";
 
 /** Reports the node's status. Like the member list, it requires no authentication. */
@@ -27,6 +28,7 @@ export function status(node: LocalNode): ServeUnary {
       leases: BigInt(now.leases),
       watches: BigInt(now.watches),
       uptimeMs: BigInt(Math.round(now.uptimeMs)),
+      wallMs: BigInt(Math.floor(nodeClock.wallMs())),
       version: VERSION,
       authEnabled: now.authEnabled ?? false,
       lacksClusterSecret: now.lacksClusterSecret ?? false,

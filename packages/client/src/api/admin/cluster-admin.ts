@@ -46,6 +46,8 @@ export interface NodeReport {
   readonly watches: number;
   /** Milliseconds since the node started. */
   readonly uptimeMs: number;
+  /** The wall clock of a node that was asked over the network. @internal */
+  readonly wallMs?: number;
   /** The node's d-engine version, or an empty string if it does not report one. */
   readonly version: string;
   /** Whether clients must authenticate. */

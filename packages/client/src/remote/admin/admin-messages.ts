@@ -109,6 +109,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
     leases: Number(status.leases),
     watches: Number(status.watches),
     uptimeMs: Number(status.uptimeMs),
+    ...(status.wallMs > 0n && { wallMs: Number(status.wallMs) }),
     version: status.version,
     authEnabled: status.authEnabled,
     lacksClusterSecret: status.lacksClusterSecret,
