@@ -38,6 +38,8 @@ export class AppProcess {
   library!: Library;
   client!: EngineClient;
   engine: SharedEngine | undefined;
+  /** When the process was asked to stop, if all were, and nothing else was wrong. */
+  cleanStopMs: number | undefined;
   /** Keeps the process alive, as its HTTP server would. */
   readonly #server: Handle;
   readonly #sleepers = new Set<() => void>();
@@ -68,22 +70,34 @@ export class AppProcess {
     return this.state === "running" && !this.scene.isQuiet;
   }
 
+  /** Whether its work must go on. */
+  get mustWork(): boolean {
+    return this.state === "running" && this.scene.removed !== this.system.machine;
+  }
+
   /** Loads the build in `lib`, starts its engine, and then calls `runTasks`. */
   start(lib: string, dataDir: string, runTasks: () => void): void {
     this.tell(async () => {
       const files = ["index", "coordination", "jobs"].map((name) => join(lib, `${name}.cjs`));
       this.library = Object.assign({}, ...files.map(runFile));
-      const log = (message: string): void => this.note(`logs: ${message}`);
+      const log = (message: string): void => {
+        this.note(`logs: ${message}`);
+        if (/uses feature level 1\d/.test(message)) this.scene.hasExchangesSinceMs ??= this.nowMs;
+      };
       const logger = { debug: log, info: log, warn: log, error: log };
       const { settings } = this.program;
       const starting = this.library.SharedEngine.start(dataDir, { ...settings, logger });
       // Such a start fails if it finds no host, even during a takeover.
-      const mayFail = () => settings.mayHost === false;
+      const mayFail = () =>
+        settings.mayHost === false || this.scene.removed === this.system.machine;
       this.engine = (await this.attempt("start", starting, { mayFail })).value;
       if (this.engine === undefined) return this.system.exit();
       if (this.state === "stopping") return this.#close();
       this.client = this.engine.client();
       this.#become("running");
+      void this.engine.closed.then((error) => {
+        if (this.library.isEngineError(error, "NODE_REMOVED")) this.stop();
+      });
       runTasks();
     });
   }
@@ -152,7 +166,8 @@ export class AppProcess {
       this.pending.delete(pending);
       const calmMs = Math.round(this.scene.troubles.calmMs(pending.sinceMs, this.nowMs));
       const rule = what === "close" ? "stop" : "progress";
-      if (calmMs > withinMs) this.scene.report(rule, `${this.name}: ${what} took ${calmMs} ms`);
+      if (calmMs > withinMs && this.scene.removed !== this.system.machine)
+        this.scene.report(rule, `${this.name}: ${what} took ${calmMs} ms`);
     }
   }
 
@@ -161,11 +176,13 @@ export class AppProcess {
   }
 
   #isExcused({ outcome }: EngineError, { sinceMs }: PendingCall): boolean {
-    const { troubles, lastExitMs } = this.scene;
-    if (this.state === "stopping" || troubles.excuseCall(this.system.pid, sinceMs, this.nowMs))
+    const { troubles, lastExitMs, lastFaultMs, removed } = this.scene;
+    if (removed === this.system.machine) return true;
+    if (this.state === "stopping" || troubles.excuseCall(this.system, sinceMs, this.nowMs))
       return true;
     // The host may have begun to stop some time before the call.
-    const hostMayHaveChanged = troubles.calmMs(lastExitMs, sinceMs) < closeMsMax;
+    const changedMs = this.program.machine ? Math.max(lastExitMs, lastFaultMs) : lastExitMs;
+    const hostMayHaveChanged = troubles.calmMs(changedMs, sinceMs) < closeMsMax;
     return (
       this.program.settings.exactlyOnce === false && outcome === "unknown" && hostMayHaveChanged
     );

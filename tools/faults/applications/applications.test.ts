@@ -6,7 +6,7 @@ import { ROOT } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
 import { seed } from "../../checks/seed.js";
-import { drawPlan } from "./plan.js";
+import { drawPlan, machinesOf } from "./plan.js";
 import { LIB } from "./stage.js";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
@@ -50,6 +50,14 @@ it("gives an addition a definite result after its own process has blocked throug
   expect(simulate("--seed", 515_844, "--trace").seedsBreaking).toEqual({});
 });
 
+it("lets no lock fail because its process has canceled a later write", () => {
+  expect(simulate("--seed", 1_190, "--trace").seedsBreaking).toEqual({});
+});
+
+it("lets a closing leader try again if its successor restarts", () => {
+  expect(simulate("--seed", 1_460, "--trace").seedsBreaking).toEqual({});
+});
+
 it.each([
   {
     rule: "neighbor",
@@ -64,7 +72,7 @@ it.each([
   },
 ])("finds a planted bug that breaks $rule", ({ rule, bug, meets }) => {
   const lib = libWith(...bug);
-  const seeds = Array.from({ length: 500 }, (_, at) => at);
+  const seeds = Array.from({ length: 500 }, (_, at) => at).filter((one) => machinesOf(one) === 1);
   const promising = seeds.filter((one) => drawPlan(one).events.some(({ action }) => meets(action)));
   const finds = (one) => rule in simulate("--seed", one, "--trace", "--lib", lib).seedsBreaking;
   expect(promising.slice(0, 10).some(finds)).toBe(true);

@@ -18,20 +18,21 @@ export function inflict(
   process.note(`${kind} for ${durationMs.toFixed(0)} ms`);
   scene.count(kind);
   const untilMs = world.nowMs + durationMs;
+  if (kind !== "stop") scene.lastFaultMs = world.nowMs;
   if (kind === "kill" || kind === "stop") {
     supervisor.replace(process, durationMs);
     if (kind === "kill") system.kill();
     else process.stop();
   } else if (kind === "block") {
     system.main.spend(durationMs);
-    troubles.add("block", system.pid, world.nowMs, system.main.nowMs);
+    troubles.add("block", system, world.nowMs, system.main.nowMs);
   } else if (kind === "suspend") {
     system.suspendedUntilMs = Math.max(system.suspendedUntilMs, untilMs);
-    troubles.add("suspension", system.pid, world.nowMs, untilMs);
+    troubles.add("suspension", system, world.nowMs, untilMs);
   } else {
     const flag = kind === "failSync" ? "failsNextSync" : "lacksDescriptors";
     system[flag] = true;
-    troubles.add("damage", system.pid, world.nowMs, untilMs + recoveryMs);
+    troubles.add("damage", system, world.nowMs, untilMs + recoveryMs);
     world.scheduleAt(untilMs, () => {
       system[flag] = false;
       scene.lastExitMs = world.nowMs;

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { option, printReport, progress, runTool, UsageError } from "@d-engine/harness";
 import { runInWorkers } from "@d-engine/simulator/internal";
-import { drawPlan } from "./plan.js";
+import { drawPlan, machinesOf } from "./plan.js";
 import { type RunOutcome, runPlan } from "./run.js";
 import { RULES } from "./scene.js";
 import { LIB } from "./stage.js";
@@ -9,12 +9,13 @@ import { sharing } from "./system/loader.js";
 
 await runTool({
   name: "applications",
-  about: `Runs random programs that share a directory on a simulated machine, under deploys, kills, blocks and
-suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
+  about: `Runs random programs that share a directory on one simulated machine or three, under deploys, kills,
+blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join(", ")}.`,
   options: {
     seed: option.seed("the first seed"),
     seeds: option.integer("number of seeds", 200),
     jobs: option.integer("number of seeds that run at once", 2),
+    machines: option.integer("run only the seeds with this many machines: 1 or 3", undefined),
     lib: option.path("the lib/ to run, instead of this checkout's", undefined),
     beside: option.path("a lib/ that half of the processes run instead", undefined),
     rules: option.text("A,B", "judge only these promises"),
@@ -22,7 +23,7 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
     isolated: option.flag("with --trace, give each thread its own copy of every module"),
     json: option.json,
   },
-  async main({ seed, seeds, jobs, lib, beside, rules, trace, isolated, json }) {
+  async main({ seed, seeds, jobs, machines, lib, beside, rules, trace, isolated, json }) {
     const libs = [lib ?? LIB, ...(beside === undefined ? [] : [beside])];
     const judged = rules?.split(",") ?? RULES;
     const unknown = judged.find((rule) => !RULES.some((known) => known === rule));
@@ -52,12 +53,14 @@ suspensions. Fails if a promise is broken: ${RULES.join(", ")}.`,
       progress(JSON.stringify(plan));
       onOutcome(await runPlan(plan, libs, progress));
     } else {
-      let next = seed;
+      const chosen = Array.from({ length: seeds }, (_, at) => seed + at)
+        .filter((one) => machines === undefined || machinesOf(one) === machines)
+        .values();
       await runInWorkers({
         jobs,
         workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
         args: libs,
-        next: () => (next < seed + seeds ? next++ : undefined),
+        next: () => chosen.next().value,
         onOutcome,
       });
     }

@@ -1,6 +1,7 @@
 import { Prng } from "@d-engine/simulator/internal";
 import type { SharedConfig } from "d-engine";
 import type { MachineTraits } from "./system/machine.js";
+import { addressOf } from "./system/network.js";
 
 export const TASKS = [
   "writes",
@@ -11,16 +12,18 @@ export const TASKS = [
   "worker",
   "schedule",
 ] as const;
-export type TaskName = (typeof TASKS)[number];
+export type TaskName = (typeof TASKS)[number] | "transactions";
 
 /** A program that a supervisor keeps running. */
 export interface Program {
   readonly settings: Omit<SharedConfig, "dataDir">;
   readonly tasks: readonly TaskName[];
   readonly startMs: number;
+  /** The number of its machine. @defaultValue 1 */
+  readonly machine?: number;
 }
 
-/** The index of a program, or whichever process is the host. */
+/** The index of a program, or whichever process is the host of the leader. */
 export type Target = number | "host";
 
 export interface Fault {
@@ -38,7 +41,23 @@ export type Action =
   /** All processes update one record or counter without a pause. */
   | { readonly kind: "contest"; readonly subject: "record" | "counter" }
   /** A process writes just after thousands of keys have expired. */
-  | { readonly kind: "backlog"; readonly target: Target };
+  | { readonly kind: "backlog"; readonly target: Target }
+  | ClusterAction;
+
+/** What happens to the machine of `target`. */
+export type ClusterAction = { readonly target: Target; readonly durationMs: number } & (
+  | { readonly kind: "partition"; readonly cuts: (typeof CUTS)[number] }
+  /** Unless it leads, it needs `durationMs` to fetch what another machine writes at once. */
+  | { readonly kind: "lag" }
+  | { readonly kind: "stopMachine" | "killMachine" | "remove" }
+);
+
+export function isClusterAction(action: Action): action is ClusterAction {
+  return /^(partition|lag|stopMachine|killMachine|remove)$/.test(action.kind);
+}
+
+/** The directions that a partition cuts. `one` is only that toward the next machine. */
+export const CUTS = ["in", "out", "both", "one"] as const;
 
 /** A fault that strikes at a system call, and so in the middle of a start, a takeover or a stop. */
 export interface Ambush extends Fault {
@@ -58,6 +77,9 @@ export interface PlannedEvent {
 export interface Plan {
   readonly seed: number;
   readonly traits: MachineTraits;
+  readonly machines: 1 | 3;
+  /** The time from one machine to another. */
+  readonly delayMs: number;
   readonly dataDir: string;
   readonly programs: readonly Program[];
   readonly events: readonly PlannedEvent[];
@@ -65,24 +87,65 @@ export interface Plan {
   readonly rests: boolean;
 }
 
-/** Draws a machine, the programs that share a directory on it, and what happens to them. */
+/** Every fifth seed has three machines. */
+export function machinesOf(seed: number): Plan["machines"] {
+  return seed % 5 === 0 ? 3 : 1;
+}
+
+/** Draws machines, the programs that share a directory on each, and what happens to them. */
 export function drawPlan(seed: number): Plan {
   const random = new Prng(seed);
-  const programs = Array.from({ length: random.between(2, 4) }, (_, at) => drawProgram(random, at));
-  let atMs = random.logUniform(5, 1_500);
+  const machines = machinesOf(seed);
+  const programs =
+    machines === 1
+      ? Array.from({ length: random.between(2, 4) }, (_, at) => drawProgram(random, at))
+      : [1, 2, 3].flatMap((machine) => drawMember(random, machine));
+  let atMs = random.logUniform(5, 1_500) + (machines === 3 && random.chance(0.9) ? 2_500 : 0);
   const events = Array.from({ length: random.between(1, 5) }, (_, at) => {
     if (at > 0) atMs += random.logUniform(20, 8_000);
-    return drawEvent(random, atMs, programs.length);
+    const event = drawEvent(random, atMs, programs.length);
+    if (machines === 1 || random.chance(0.5)) return event;
+    return { ...event, action: drawClusterAction(random, programs.length) };
   });
+  if (machines === 3 && random.chance(0.05)) {
+    const action = { kind: "remove", target: drawTarget(random, 3), durationMs: 0 } as const;
+    events.push({ atMs: atMs + 1_000, action, leadMs: 1, ambush: undefined });
+  }
   return {
     seed,
+    machines,
     traits: drawTraits(random),
     // The long path does not fit in a socket's address.
     dataDir: random.chance(0.1) ? `/${"d".repeat(random.between(60, 140))}` : "/data",
     programs,
     events,
-    rests: random.chance(0.04),
+    rests: machines === 1 && random.chance(0.04),
+    delayMs: random.logUniform(0.05, 10),
   };
+}
+
+function drawMember(random: Prng, machine: number): Program[] {
+  const address = (id: number) => `${addressOf(id)}:9081`;
+  const initialCluster = [1, 2, 3].map((id) => `${id}=${address(id)}`).join();
+  const member = { nodeId: machine, listen: address(machine), initialCluster };
+  return Array.from({ length: random.pick([1, 1, 1, 2, 2, 3]) }, (_, at) => {
+    const { settings, ...program } = drawProgram(random, at);
+    const { inThread: staysOnMain, ...rest } = settings;
+    const own = { ...rest, ...member, ...(staysOnMain && { inThread: false }) };
+    const tasks: TaskName[] = random.chance(0.5) ? ["transactions"] : [];
+    return { ...program, tasks: [...program.tasks, ...tasks], settings: own, machine };
+  });
+}
+
+function drawClusterAction(random: Prng, programs: number): Action {
+  const weights = { partition: 8, lag: 3, stopMachine: 2, killMachine: 2, stopAll: 2 };
+  const kind = random.weighted(weights);
+  const isLong = kind === "lag" || (kind !== "stopAll" && random.chance(0.6));
+  const durationMs = isLong ? random.uniform(4_000, 30_000) : random.logUniform(10, 4_000);
+  if (kind === "stopAll") return { kind, durationMs };
+  const target = kind === "lag" ? random.below(programs) : drawTarget(random, programs);
+  if (kind === "partition") return { kind, target, durationMs, cuts: random.pick(CUTS) };
+  return { kind, target, durationMs };
 }
 
 function drawTraits(random: Prng): MachineTraits {

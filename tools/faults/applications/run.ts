@@ -1,13 +1,17 @@
 import { Prng } from "@d-engine/simulator/internal";
 import type { AppProcess } from "./app-process.js";
+import { Cluster } from "./cluster.js";
 import { inflict, layAmbush } from "./faults.js";
-import type { Action, Plan, PlannedEvent, TaskName } from "./plan.js";
+import type { Action, Plan, PlannedEvent, Program, TaskName } from "./plan.js";
+import { isClusterAction } from "./plan.js";
 import { type Finding, Scene } from "./scene.js";
 import { Supervisor } from "./supervisor.js";
+import { Network } from "./system/network.js";
 import { readHistory } from "./workloads/history.js";
 import { Jobs } from "./workloads/jobs.js";
-import { Locks } from "./workloads/locks.js";
+import { LEASE_MS, Locks } from "./workloads/locks.js";
 import { Reads } from "./workloads/reads.js";
+import { Transactions } from "./workloads/transactions.js";
 import { Updates } from "./workloads/updates.js";
 import { Writes } from "./workloads/writes.js";
 
@@ -49,10 +53,12 @@ export async function runPlan(
 class Run {
   readonly #scene: Scene;
   readonly #plan: Plan;
-  readonly #supervisor: Supervisor;
+  readonly #supervisors: readonly Supervisor[];
+  readonly #cluster: Cluster | undefined;
   readonly #writes: Writes;
   readonly #reads: Reads;
   readonly #updates: Updates;
+  readonly #transactions: Transactions;
   readonly #locks: Locks;
   readonly #jobs: Jobs;
 
@@ -62,65 +68,90 @@ class Run {
     this.#writes = new Writes(scene);
     this.#reads = new Reads(scene, this.#writes);
     this.#updates = new Updates(scene);
+    this.#transactions = new Transactions(scene);
     this.#locks = new Locks(scene);
     this.#jobs = new Jobs(scene, () => this.#writes.addedJobs);
     const tasks: Record<TaskName, (process: AppProcess) => Promise<void>> = {
       writes: (process) => this.#writes.run(process),
       reads: (process) => this.#reads.run(process),
       updates: (process) => this.#updates.run(process),
+      transactions: (process) => this.#transactions.run(process),
       locks: (process) => this.#locks.runLocks(process),
       leader: (process) => this.#locks.runLeader(process),
       worker: (process) => this.#jobs.runWorker(process),
       schedule: (process) => this.#jobs.runSchedule(process),
     };
-    this.#supervisor = new Supervisor(scene, plan, libs, new Prng(plan.seed, 1), (process) => {
-      for (const name of process.program.tasks) void tasks[name](process);
+    const runTasks = (process: AppProcess): void => {
+      for (const name of process.program.tasks)
+        void tasks[name](process).catch((error: unknown) => {
+          // The calls of a removed member end with its engine.
+          if (scene.removed !== process.system.machine) throw error;
+        });
+    };
+    const network = new Network(plan.delayMs);
+    this.#supervisors = Array.from({ length: plan.machines }, (_, at) => {
+      return new Supervisor(scene, plan, libs, new Prng(plan.seed, 1 + at), network, runTasks);
     });
+    if (plan.machines > 1) this.#cluster = new Cluster(scene, this.#supervisors);
+  }
+
+  get #living(): AppProcess[] {
+    return this.#supervisors.flatMap(({ living }) => [...living]);
+  }
+
+  #supervisorOf({ machine = 1 }: Program): Supervisor {
+    return this.#supervisors[machine - 1]!;
   }
 
   async play(): Promise<void> {
     const scene = this.#scene;
     const { world, troubles } = scene;
-    const supervisor = this.#supervisor;
     for (const event of this.#plan.events) this.#schedule(event);
     await world.run(this.#plan.events.at(-1)!.atMs + ambushMs);
-    const unsettled = () => (supervisor.isSettled ? undefined : "not all programs are running");
+    const unsettled = () =>
+      this.#supervisors.every(({ isSettled }) => isSettled)
+        ? this.#cluster?.unfinished
+        : "not all programs are running, or a removed one is";
     if (!(await this.#await("progress", unsettled))) return;
     await world.run(Math.max(world.nowMs, troubles.endMs));
     // Each program makes its calls once more.
-    for (const process of supervisor.living) process.stir();
+    for (const process of this.#living) process.stir();
     await world.run(world.nowMs + 100);
     scene.isQuiet = true;
     if (!(await this.#await("progress", () => this.#unfinished))) return;
     if (this.#plan.rests) await this.#checkRest();
     if (!(await this.#audit())) return;
-    supervisor.stop();
-    await this.#await("stop", () => [...supervisor.living].map(({ name }) => `${name} runs`)[0]);
+    for (const supervisor of this.#supervisors) supervisor.stop();
+    await this.#await("stop", () => this.#living.map(({ name }) => `${name} runs`)[0]);
   }
 
   /** Ends the remaining processes. */
   clear(): void {
-    for (const process of this.#supervisor.machine.processes.values()) process.kill();
+    for (const { machine } of this.#supervisors)
+      for (const process of machine.processes.values()) process.kill();
   }
 
   get #unfinished(): string | undefined {
-    for (const { name, pending } of this.#supervisor.living)
+    for (const { name, pending } of this.#living)
       for (const { what } of pending) return `${name} is waiting for ${what}`;
     return this.#reads.unfinished ?? this.#locks.unfinished ?? this.#jobs.unfinished;
   }
 
   #schedule({ atMs, leadMs, floods = false, action, ambush }: PlannedEvent): void {
     const scene = this.#scene;
-    const supervisor = this.#supervisor;
     scene.world.scheduleAt(atMs - leadMs, () => {
       scene.busyUntilMs = atMs + busyMs;
       scene.floods = floods;
-      for (const process of supervisor.living) process.stir();
+      for (const process of this.#living) process.stir();
     });
     scene.world.scheduleAt(atMs, () => {
       if (ambush !== undefined) {
-        const target = this.#plan.programs[ambush.target as number];
-        const lift = layAmbush(supervisor, ({ program }) => program === target, ambush);
+        const target = this.#plan.programs[ambush.target as number]!;
+        const lift = layAmbush(
+          this.#supervisorOf(target),
+          ({ program }) => program === target,
+          ambush,
+        );
         scene.world.schedule(ambushMs - 1, lift);
       }
       this.#act(action);
@@ -128,8 +159,7 @@ class Run {
   }
 
   #act(action: Action): void {
-    const supervisor = this.#supervisor;
-    const living = [...supervisor.living];
+    const living = this.#living;
     if (action.kind === "contest") {
       this.#updates.startContest(
         living.filter(({ isActive }) => isActive),
@@ -139,10 +169,23 @@ class Run {
     }
     if (!("target" in action)) {
       const fault = { ...action, kind: action.kind === "stopAll" ? "stop" : "kill" } as const;
-      for (const process of living) inflict(supervisor, process, fault);
+      const { world, troubles, lastExitMs, lastFaultMs } = this.#scene;
+      const calmSinceMs = Math.max(troubles.endMs, lastExitMs + LEASE_MS, lastFaultMs + LEASE_MS);
+      const isClean = fault.kind === "stop" && calmSinceMs < world.nowMs;
+      for (const process of living) {
+        // A process that may not host loses its host at once.
+        if (isClean && process.program.settings.mayHost) process.cleanStopMs = world.nowMs;
+        inflict(this.#supervisorOf(process.program), process, fault);
+      }
       return;
     }
-    const process = supervisor.find(action.target);
+    const { target } = action;
+    const supervisor =
+      target === "host"
+        ? (this.#cluster?.leader ?? this.#supervisors[0]!)
+        : this.#supervisorOf(this.#plan.programs[target]!);
+    if (isClusterAction(action)) return this.#cluster!.act(supervisor, action);
+    const process = supervisor.find(target);
     if (process === undefined) return;
     if (action.kind === "backlog") {
       process.tell(() => process.isActive && this.#writes.afterBacklog(process));
@@ -155,7 +198,7 @@ class Run {
 
   async #checkRest(): Promise<void> {
     const scene = this.#scene;
-    const { machine } = this.#supervisor;
+    const { machine } = this.#supervisors[0]!;
     const sinceMs = scene.world.nowMs;
     await scene.world.run(sinceMs + restMs.from);
     machine.onDiskWrite = ({ path }) => scene.report("rest", `idle programs write ${path}`);
@@ -167,11 +210,13 @@ class Run {
   /** Starts one more process, which reads the store, and checks all calls against it. */
   #audit(): Promise<boolean> {
     let isDone = false;
-    this.#supervisor.spawn(
-      { settings: { mayHost: true }, tasks: [], startMs: 0 },
+    const supervisor = this.#supervisors.find(({ machine }) => machine !== this.#scene.removed)!;
+    supervisor.spawn(
+      { settings: { mayHost: true }, machine: supervisor.machine.number, tasks: [], startMs: 0 },
       async (process) => {
         const history = await readHistory(process.client);
         this.#reads.check(history, this.#writes.check(history));
+        this.#transactions.check(history);
         await this.#updates.check(process);
         isDone = true;
       },

@@ -1,4 +1,5 @@
 import { World } from "@d-engine/simulator/internal";
+import type { Machine } from "./system/machine.js";
 import { Troubles } from "./troubles.js";
 
 /** The promises that a run checks. docs/internals/testing.md explains them. */
@@ -37,6 +38,14 @@ export class Scene {
   floods = false;
   /** When a process last stopped, ended or lost its disk, any of which can change the host. */
   lastExitMs = Number.NEGATIVE_INFINITY;
+  /** When the last fault other than a clean stop began. */
+  lastFaultMs = Number.NEGATIVE_INFINITY;
+  /** A cluster accepts exchanges once its leader has heard from all members that they can apply them. */
+  hasExchangesSinceMs: number | undefined;
+  /** When a member first stopped taking part. */
+  firstFailoverMs = Number.POSITIVE_INFINITY;
+  /** The machine whose member is being removed, or has been. */
+  removed: Machine | undefined;
   readonly #print: ((line: string) => void) | undefined;
 
   constructor(print: ((line: string) => void) | undefined) {

@@ -1,11 +1,12 @@
 import { join } from "node:path";
 import { ROOT } from "@d-engine/harness";
 import { Prng } from "@d-engine/simulator/internal";
-import { AppProcess } from "./app-process.js";
+import type { AppProcess } from "./app-process.js";
 import { inflict } from "./faults.js";
 import type { Fault, Plan, Program } from "./plan.js";
 import { Scene } from "./scene.js";
 import { Supervisor } from "./supervisor.js";
+import { Network } from "./system/network.js";
 
 export const LIB = join(ROOT, "lib");
 
@@ -16,6 +17,8 @@ export const EMPTY_PLAN: Plan = {
     ...{ platform: "linux", hasFlock: true, sharesNetwork: true, holdsSockets: true, backlog: 511 },
     ...{ callbackMs: 0.05, syncMs: 1, wakeUpMs: 0.1, preemption: 0 },
   },
+  machines: 1,
+  delayMs: 0,
   dataDir: "/data",
   programs: [],
   events: [],
@@ -25,40 +28,49 @@ export const EMPTY_PLAN: Plan = {
 /** Longer than any wait in the engine. */
 const patienceMs = 1_200_000;
 
-/** A simulated machine for a test that says step by step what its processes do. */
+/** Simulated machines for a test that says step by step what their processes do. */
 export class Stage implements Disposable {
   /** What the processes have logged and done. */
   readonly lines: string[] = [];
   readonly scene = new Scene((line) => this.lines.push(line));
-  readonly #supervisor = new Supervisor(
-    this.scene,
-    EMPTY_PLAN,
-    [LIB],
-    new Prng(1),
-    () => undefined,
-  );
+  readonly network: Network;
+  readonly #supervisors: readonly Supervisor[];
+
+  /** `delayMs` is the time from one machine to another. */
+  constructor(delayMs = 0) {
+    this.network = new Network(delayMs);
+    this.#supervisors = [1, 2, 3].map(
+      (seed) =>
+        new Supervisor(
+          this.scene,
+          EMPTY_PLAN,
+          [LIB],
+          new Prng(seed),
+          this.network,
+          () => undefined,
+        ),
+    );
+  }
 
   get nowMs(): number {
     return this.scene.world.nowMs;
   }
 
   get machine(): Supervisor["machine"] {
-    return this.#supervisor.machine;
+    return this.#supervisors[0]!.machine;
   }
 
   /** Starts a process, and runs until its engine has started or failed to. */
   async start(settings: Program["settings"] = {}): Promise<AppProcess> {
-    const process = this.#supervisor.spawn({ settings, tasks: [], startMs: 0 }, () => undefined);
+    const process = this.startOn(1, settings);
     await this.until(() => process.state !== "starting");
     return process;
   }
 
-  /** Starts a process in a directory of its own choice. Nothing replaces it when it ends. */
-  startIn(dataDir: string, settings: Program["settings"]): AppProcess {
+  /** Starts a process on one of the machines 1 to 3. */
+  startOn(machine: number, settings: Program["settings"]): AppProcess {
     const program = { settings, tasks: [], startMs: 0 };
-    const process = new AppProcess(this.scene, this.machine.spawn(), program);
-    process.start(LIB, dataDir, () => undefined);
-    return process;
+    return this.#supervisors[machine - 1]!.spawn(program, () => undefined);
   }
 
   /** Begins `work` in a process. The returned function runs until that has ended, and has its result. */
@@ -79,7 +91,7 @@ export class Stage implements Disposable {
   }
 
   inflict(process: AppProcess, kind: Fault["kind"], durationMs = 0): void {
-    inflict(this.#supervisor, process, { kind, durationMs });
+    inflict(this.#supervisors[process.system.machine.number - 1]!, process, { kind, durationMs });
   }
 
   async pass(durationMs: number): Promise<void> {
@@ -92,6 +104,7 @@ export class Stage implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const process of this.machine.processes.values()) process.kill();
+    for (const { machine } of this.#supervisors)
+      for (const process of machine.processes.values()) process.kill();
   }
 }

@@ -4,13 +4,14 @@ import { AppProcess } from "./app-process.js";
 import type { Plan, Program, Target } from "./plan.js";
 import type { Scene } from "./scene.js";
 import { Machine } from "./system/machine.js";
+import type { Network } from "./system/network.js";
 import type { SimulatedProcess } from "./system/process.js";
 import type { Trouble } from "./troubles.js";
 
 /** The delay before a program is started again, if it has ended by itself. */
 const restartMs = 1_000;
 
-/** Keeps one process of each program running, and checks that only one of them writes the store. */
+/** Keeps one process of each program of a machine running, and checks that only one of them writes the store. */
 export class Supervisor {
   readonly machine: Machine;
   /** The processes that have not ended, including those that have been replaced. */
@@ -19,6 +20,7 @@ export class Supervisor {
   onSpawn: ((process: AppProcess) => void) | undefined;
   readonly #scene: Scene;
   readonly #plan: Plan;
+  #programs: readonly Program[];
   readonly #libs: readonly string[];
   readonly #random: Prng;
   readonly #runTasks: (process: AppProcess) => void;
@@ -32,6 +34,7 @@ export class Supervisor {
     plan: Plan,
     libs: readonly string[],
     random: Prng,
+    network: Network,
     runTasks: (process: AppProcess) => void,
   ) {
     this.#scene = scene;
@@ -39,15 +42,16 @@ export class Supervisor {
     this.#libs = libs;
     this.#random = random;
     this.#runTasks = runTasks;
-    this.machine = new Machine(scene.world, plan.traits, random.split("machine"));
+    this.machine = new Machine(scene.world, plan.traits, random.split("machine"), network);
+    this.#programs = plan.programs.filter(({ machine = 1 }) => machine === this.machine.number);
     this.machine.onOpenForWriting = (process, path) => this.#opens(process, path);
-    for (const program of plan.programs) this.#keepRunning(program, program.startMs);
+    for (const program of this.#programs) this.#keepRunning(program, program.startMs);
   }
 
   /** Whether each program has exactly one process, which has started. */
   get isSettled(): boolean {
     const running = [...this.#current.values()].filter(({ state }) => state === "running");
-    return running.length === this.#plan.programs.length && running.length === this.living.size;
+    return running.length === this.#programs.length && running.length === this.living.size;
   }
 
   find(target: Target): AppProcess | undefined {
@@ -62,9 +66,15 @@ export class Supervisor {
     this.#keepRunning(process.program, delayMs);
   }
 
+  /** Starts no more processes. */
+  retire(): void {
+    this.#programs = [];
+    this.#current.clear();
+  }
+
   /** Stops all processes for good. */
   stop(): void {
-    this.#current.clear();
+    this.retire();
     for (const process of this.living) process.stop();
   }
 
@@ -88,7 +98,8 @@ export class Supervisor {
 
   #keepRunning(program: Program, delayMs: number): void {
     this.#scene.world.schedule(delayMs, () => {
-      this.#current.set(program, this.spawn(program, this.#runTasks));
+      if (this.#programs.includes(program))
+        this.#current.set(program, this.spawn(program, this.#runTasks));
     });
   }
 
@@ -100,7 +111,7 @@ export class Supervisor {
     });
     const isVacant =
       running.length > 0 && running.every(({ program }) => !program.settings.mayHost);
-    if (isVacant) this.#vacancy ??= troubles.add("vacancy", undefined, world.nowMs, Infinity);
+    if (isVacant) this.#vacancy ??= troubles.add("vacancy", this.machine, world.nowMs, Infinity);
     else if (this.#vacancy !== undefined) {
       this.#vacancy.toMs = world.nowMs;
       this.#vacancy = undefined;

@@ -1,3 +1,6 @@
+import type { Machine } from "./system/machine.js";
+import type { SimulatedProcess } from "./system/process.js";
+
 export type TroubleKind =
   /** A process's main thread is busy. */
   | "block"
@@ -6,12 +9,18 @@ export type TroubleKind =
   /** A process's disk fails, or it is out of file descriptors. */
   | "damage"
   /** No running process may become the host. */
-  | "vacancy";
+  | "vacancy"
+  /** A machine cannot reach a leader, although the other two can. */
+  | "isolation"
+  /** Two members are out of order, or have just been. */
+  | "outage"
+  /** A member has just failed, so the others may be electing a leader. */
+  | "failover";
 
 export interface Trouble {
   readonly kind: TroubleKind;
-  /** The process that has the trouble, if there is one. */
-  readonly pid: number | undefined;
+  /** Who has the trouble, unless the whole cluster does. */
+  readonly owner: SimulatedProcess | Machine | undefined;
   readonly fromMs: number;
   toMs: number;
 }
@@ -20,6 +29,8 @@ export interface Trouble {
 const harmlessMs = 1_000;
 /** A process that blocks for longer can lose the session of its writes. */
 const ownBlockMsMax = 15_000;
+/** A call or a lease must outlast one failover, but not several in a row. */
+export const FAILOVER_MS = 2_500;
 
 /** The troubles of a run. They decide which failures and delays the rules excuse. */
 export class Troubles {
@@ -30,15 +41,20 @@ export class Troubles {
     return Math.max(0, ...this.#all.map(({ toMs }) => toMs));
   }
 
-  add(kind: TroubleKind, pid: number | undefined, fromMs: number, toMs: number): Trouble {
-    const trouble = { kind, pid, fromMs, toMs };
+  add(kind: TroubleKind, owner: Trouble["owner"], fromMs: number, toMs: number): Trouble {
+    const trouble = { kind, owner, fromMs, toMs };
     // A process cannot recover from damage while it is blocked or suspended.
     if (kind === "block" || kind === "suspension")
       for (const one of this.#all)
-        if (one.kind === "damage" && one.pid === pid && fromMs <= one.toMs)
+        if (one.kind === "damage" && one.owner === owner && fromMs <= one.toMs)
           one.toMs += toMs - fromMs;
     this.#all.push(trouble);
     return trouble;
+  }
+
+  /** Whether `owner` has a trouble of this kind at `atMs`. */
+  has(owner: Trouble["owner"], kind: TroubleKind, atMs: number): boolean {
+    return this.#all.some((one) => one.owner === owner && one.kind === kind && one.toMs > atMs);
   }
 
   /** Returns how much of a period was free of all troubles. */
@@ -47,24 +63,40 @@ export class Troubles {
   }
 
   /** Whether a call of a process may fail. A host that is merely blocked only makes it wait. */
-  excuseCall(pid: number, fromMs: number, toMs: number): boolean {
-    if (this.#troubledMs(fromMs, toMs, (one) => one.pid === pid) >= ownBlockMsMax) return true;
+  excuseCall(process: SimulatedProcess, fromMs: number, toMs: number): boolean {
+    if (this.#troubledMs(fromMs, toMs, (one) => one.owner === process) >= ownBlockMsMax)
+      return true;
     // Calls share a request for a lease, so one that has just begun fails with the others.
-    const isOngoing = this.#all.some((one) => one.kind === "suspension" && one.toMs >= toMs);
+    const isOngoing = this.#all.some(
+      (one) => /suspension|isolation|outage/.test(one.kind) && one.toMs >= toMs,
+    );
     const sinceMs = isOngoing ? Math.min(fromMs, toMs - 2 * harmlessMs) : fromMs;
-    return this.#excuse(sinceMs, toMs, ({ kind }) => kind !== "block");
+    return this.#excuse(process, sinceMs, toMs, ({ kind }) => kind !== "block");
   }
 
   /** Whether a process may lose a lock or a job. The block or suspension of another is no excuse. */
-  excuseLoss(pid: number, fromMs: number, toMs: number): boolean {
-    return this.#excuse(fromMs, toMs, (one) => one.kind === "vacancy" || one.pid === pid);
+  excuseLoss(process: SimulatedProcess, fromMs: number, toMs: number): boolean {
+    const isPersonal = ({ kind }: Trouble) => kind === "block" || kind === "suspension";
+    return this.#excuse(process, fromMs, toMs, (one) => !isPersonal(one) || one.owner === process);
   }
 
-  #excuse(fromMs: number, toMs: number, counts: (trouble: Trouble) => boolean): boolean {
+  /** The troubles of another machine excuse nothing. */
+  #excuse(
+    { machine }: SimulatedProcess,
+    fromMs: number,
+    toMs: number,
+    counts: (trouble: Trouble) => boolean,
+  ): boolean {
+    const isNear = ({ owner = machine }: Trouble) =>
+      ("machine" in owner ? owner.machine : owner) === machine;
     const isDamage = (one: Trouble) =>
-      one.kind === "damage" && one.fromMs <= toMs && fromMs <= one.toMs;
+      one.kind === "damage" && isNear(one) && one.fromMs <= toMs && fromMs <= one.toMs;
     if (this.#all.some(isDamage)) return true;
-    return this.#troubledMs(fromMs, toMs, counts) >= harmlessMs;
+    const isFailover = ({ kind }: Trouble) => kind === "failover";
+    const isReason = (one: Trouble) => isNear(one) && counts(one) && !isFailover(one);
+    if (this.#troubledMs(fromMs, toMs, isReason) >= harmlessMs) return true;
+    const stalledMs = this.#troubledMs(fromMs, toMs, (one) => isFailover(one) || isReason(one));
+    return stalledMs >= FAILOVER_MS + harmlessMs;
   }
 
   #troubledMs(fromMs: number, toMs: number, counts: (trouble: Trouble) => boolean): number {

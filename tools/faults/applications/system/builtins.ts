@@ -4,13 +4,15 @@ import { EventEmitter } from "node:events";
 import { partial, systemError } from "./system-error.js";
 import type { Thread } from "./thread.js";
 
-export const osModule = partial("node:os", {
-  hostname: () => "machine",
-  tmpdir: () => "/tmp",
-  totalmem: () => 2 ** 33,
-  uptime: () => 1_000,
-  networkInterfaces: () => ({}),
-});
+export function osModule({ process: { machine } }: Thread) {
+  return partial("node:os", {
+    hostname: () => (machine.number === 1 ? "machine" : `machine${machine.number}`),
+    tmpdir: () => "/tmp",
+    totalmem: () => 2 ** 33,
+    uptime: () => 1_000,
+    networkInterfaces: () => ({}),
+  });
+}
 
 /** Returns `node:crypto` with the seeded random numbers of a process. */
 export function cryptoModule({ process: { random } }: Thread) {
@@ -26,6 +28,20 @@ export function cryptoModule({ process: { random } }: Thread) {
       randomBytes(16)
         .toString("hex")
         .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-"),
+  });
+}
+
+/** Returns `node:diagnostics_channel`. The channels of one thread reach no other. */
+export function diagnosticsModule() {
+  const events = new EventEmitter();
+  return partial("node:diagnostics_channel", {
+    subscribe: (name: string, listener: () => void) => void events.on(name, listener),
+    channel: (name: string) => ({
+      get hasSubscribers() {
+        return events.listenerCount(name) > 0;
+      },
+      publish: (message: unknown) => void events.emit(name, message),
+    }),
   });
 }
 

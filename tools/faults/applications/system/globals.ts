@@ -1,7 +1,10 @@
 import { perThread, runningThread } from "./running.js";
 import { EPOCH_MS, timers } from "./timers.js";
 
-const wallMs = (): number => Math.floor(EPOCH_MS + runningThread().nowMs);
+function wallMs(): number {
+  const { nowMs, process } = runningThread();
+  return Math.floor(EPOCH_MS + nowMs + process.machine.clockLeadMs);
+}
 
 /** A thread that waits lets the threads for file calls do their work first. */
 function wait(array: Int32Array, index: number, value: number, timeoutMs: number) {

@@ -13,7 +13,7 @@ import { dependsOnThread, perThread, runningThread } from "./running.js";
 type Factory = (exports: object, module: { exports: object }) => void;
 
 /** Modules of Node.js that reach nothing outside the process, so the real ones can be used. */
-const pureModules = /^(assert|buffer|diagnostics_channel|events|path|stream|url|util|v8|zlib)\b/;
+const pureModules = /^(assert|buffer|events|path|stream|url|util|v8|zlib)\b/;
 /** A variable or an empty collection at the top level of a module. */
 const moduleState = /^let (?!_\$)|^const \w+ = new (?:Weak)?(?:Map|Set)\(\)/m;
 

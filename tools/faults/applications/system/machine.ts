@@ -1,5 +1,6 @@
 import type { Prng, World } from "@d-engine/simulator/internal";
 import { Files, type Inode } from "./files.js";
+import type { Network } from "./network.js";
 import { SimulatedProcess } from "./process.js";
 import type { SimulatedServer } from "./server.js";
 
@@ -25,19 +26,27 @@ export interface MachineTraits {
 export class Machine {
   readonly world: World;
   readonly traits: MachineTraits;
+  readonly network: Network;
+  readonly number: number;
   readonly files = new Files();
   /** The listeners on ports and abstract sockets. */
   readonly listeners = new Map<string, SimulatedServer>();
   /** The living processes, by pid. */
   readonly processes = new Map<number, SimulatedProcess>();
+  /** How far the wall clock is ahead. */
+  clockLeadMs = 0;
   /** Called when a file or directory is changed or synced. */
   onDiskWrite: ((inode: Inode) => void) | undefined;
   onOpenForWriting: ((process: SimulatedProcess, path: string) => void) | undefined;
   readonly #random: Prng;
-  #lastPid = 100;
+  #lastPid: number;
 
-  constructor(world: World, traits: MachineTraits, random: Prng) {
+  constructor(world: World, traits: MachineTraits, random: Prng, network: Network) {
     this.world = world;
+    this.network = network;
+    this.number = network.add(this);
+    // A pid names one process in the whole run, and its thousands name the machine.
+    this.#lastPid = this.number === 1 ? 100 : 1_000 * this.number;
     this.traits = traits;
     this.#random = random;
   }

@@ -1,5 +1,11 @@
 import { EventEmitter } from "node:events";
-import { asyncHooksModule, childProcessModule, cryptoModule, osModule } from "./builtins.js";
+import {
+  asyncHooksModule,
+  childProcessModule,
+  cryptoModule,
+  diagnosticsModule,
+  osModule,
+} from "./builtins.js";
 import { fsModule } from "./fs-module.js";
 import { GLOBALS } from "./globals.js";
 import { requireFrom, runText } from "./loader.js";
@@ -46,8 +52,10 @@ export class Runtime {
         return asyncHooksModule(thread);
       case "crypto":
         return cryptoModule(thread);
+      case "diagnostics_channel":
+        return diagnosticsModule();
       case "os":
-        return osModule;
+        return osModule(thread);
       case "timers":
         return timers;
       case "process":

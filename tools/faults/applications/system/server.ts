@@ -1,12 +1,14 @@
 import { EventEmitter } from "node:events";
 import net from "node:net";
 import { Handle } from "./handle.js";
+import { addressOf } from "./network.js";
 import { type OnRead, SimulatedSocket } from "./socket.js";
 import { partial, systemError } from "./system-error.js";
 import type { Thread } from "./thread.js";
 
-/** A Unix socket has a path, which starts with a zero byte if it is abstract. TCP is loopback only. */
+/** A Unix socket has a path, which starts with a zero byte if it is abstract. */
 interface Address {
+  readonly host?: string;
   readonly path?: string;
   readonly port?: number;
   readonly onread?: OnRead;
@@ -48,7 +50,8 @@ export class SimulatedServer extends EventEmitter {
   }
 
   address() {
-    return this.#address.path ?? { address: "127.0.0.1", family: "IPv4", port: this.#address.port };
+    const { path, host = "127.0.0.1", port } = this.#address;
+    return path ?? { address: host, family: "IPv4", port };
   }
 
   /** Like libuv, also unlinks the bound path, even if another process owns it by now. */
@@ -73,13 +76,13 @@ export class SimulatedServer extends EventEmitter {
   }
 
   /** The kernel's part of a connect. Returns an error code if it fails. */
-  admit(client: SimulatedSocket, atMs: number): string | undefined {
+  admit(client: SimulatedSocket, atMs: number, remoteAddress = "127.0.0.1"): string | undefined {
     const { process } = this.#thread;
     const { platform, backlog } = process.machine.traits;
     if (this.#backlog.size >= backlog) return platform === "linux" ? "EAGAIN" : "ECONNREFUSED";
     const socket = new SimulatedSocket(this.#thread);
     if (this.#address.port !== undefined)
-      Object.assign(socket, { remoteAddress: "127.0.0.1", remotePort: ++this.#lastRemotePort });
+      Object.assign(socket, { remoteAddress, remotePort: ++this.#lastRemotePort });
     SimulatedSocket.join(client, socket);
     this.#backlog.add(socket);
     this.#thread.deliver(atMs + process.wakeUpMs(), () => this.#accept(socket));
@@ -145,21 +148,35 @@ function nameOf({ process }: Thread, { path, port }: Address): string | undefine
 
 function connect(thread: Thread, address: Address): SimulatedSocket {
   const { process } = thread;
-  const { files, listeners } = process.machine;
+  const { files, listeners, network, number, world } = process.machine;
   process.enterKernel(thread);
   const socket = new SimulatedSocket(thread, address.onread);
   const name = nameOf(thread, address);
+  const respond = (atMs: number, code: string | undefined): void =>
+    thread.deliver(atMs, () => {
+      if (socket.destroyed) return;
+      if (code !== undefined)
+        return void socket.destroy(systemError(code, "connect", address.path));
+      socket.open();
+      socket.emit("connect");
+    });
+  socket.connecting();
+  const other = network.find(address.host);
+  if (other !== undefined && other.number !== number) {
+    const [out, back] = [network.link(number, other.number), network.link(other.number, number)];
+    // A handshake needs both directions.
+    world.scheduleAt(Math.max(thread.nowMs, out.cutUntilMs, back.cutUntilMs) + out.delayMs, () => {
+      if (socket.destroyed || !thread.isAlive) return;
+      const server = other.listeners.get(name!);
+      const code = server ? server.admit(socket, world.nowMs, addressOf(number)) : "ECONNREFUSED";
+      respond(world.nowMs + back.delayMs, code);
+    });
+    return socket;
+  }
   const inode = name === undefined ? files.find(process, address.path!) : undefined;
   const server = name === undefined ? inode?.server : listeners.get(name);
   const refusal = name === undefined && inode === undefined ? "ENOENT" : "ECONNREFUSED";
-  const code = server === undefined ? refusal : server.admit(socket, thread.nowMs);
-  socket.connecting();
-  thread.deliver(thread.nowMs, () => {
-    if (socket.destroyed) return;
-    if (code !== undefined) return void socket.destroy(systemError(code, "connect", address.path));
-    socket.open();
-    socket.emit("connect");
-  });
+  respond(thread.nowMs, server === undefined ? refusal : server.admit(socket, thread.nowMs));
   return socket;
 }
 

@@ -1,5 +1,6 @@
 import { Duplex } from "node:stream";
 import { Handle } from "./handle.js";
+import type { Link } from "./network.js";
 import { systemError } from "./system-error.js";
 import type { Thread } from "./thread.js";
 
@@ -22,7 +23,12 @@ export class SimulatedSocket extends Duplex {
   readonly #handle: Handle;
   readonly #onRead: OnRead | undefined;
   #peer: SimulatedSocket | undefined;
-  readonly #inbox: { readonly atMs: number; readonly bytes: Buffer }[] = [];
+  /** The way to the peer, if that is on another machine. */
+  #link: Link | undefined;
+  /** When the last bytes have left on `#link`. */
+  #sentMs = 0;
+  readonly #inbox: { readonly writtenMs: number; readonly atMs: number; readonly bytes: Buffer }[] =
+    [];
   #unreadBytes = 0;
   /** When the peer stopped sending, and whether it left bytes unread. */
   #end: { readonly atMs: number; readonly isReset: boolean } | undefined;
@@ -44,6 +50,10 @@ export class SimulatedSocket extends Duplex {
   static join(one: SimulatedSocket, other: SimulatedSocket): void {
     one.#peer = other;
     other.#peer = one;
+    const [here, there] = [one.#thread.process.machine, other.#thread.process.machine];
+    if (here === there) return;
+    one.#link = here.network.link(here.number, there.number);
+    other.#link = here.network.link(there.number, here.number);
   }
 
   /** Keeps the thread alive while it connects. */
@@ -92,7 +102,7 @@ export class SimulatedSocket extends Duplex {
     this.#shutDown(isReset);
     const peer = this.#peer;
     if (peer !== undefined && peer.#waiting !== undefined)
-      peer.#thread.deliver(this.#closedMs, () => peer.#continue());
+      peer.#thread.deliver(this.#knownClosedMs, () => peer.#continue());
   }
 
   override _read(): void {
@@ -127,18 +137,31 @@ export class SimulatedSocket extends Duplex {
   #send(bytes: Buffer, done: Done): void {
     const peer = this.#peer;
     const { nowMs } = this.#thread;
-    if (this.#isOpen && peer !== undefined && peer.#closedMs <= nowMs) {
+    if (this.#isOpen && peer !== undefined && peer.#knownClosedMs <= nowMs) {
       done(systemError("EPIPE", "write"));
     } else if (!this.#isOpen || peer === undefined || peer.#unreadBytes >= bufferBytes) {
       this.#waiting = () => this.#send(bytes, done);
     } else {
       this.#thread.process.enterKernel(this.#thread);
-      peer.#inbox.push({ atMs: nowMs, bytes });
+      const atMs = this.#arrivalMs(nowMs, bytes.length);
+      peer.#inbox.push({ writtenMs: nowMs, atMs, bytes });
       peer.#unreadBytes += bytes.length;
-      peer.#notify(nowMs);
+      peer.#notify(atMs);
       this.bytesWritten += bytes.length;
       done();
     }
+  }
+
+  /** Puts `count` bytes on their way, and returns when they reach the peer. */
+  #arrivalMs(nowMs: number, count: number): number {
+    if (this.#link === undefined) return nowMs;
+    this.#sentMs = this.#link.sentMs(Math.max(nowMs, this.#sentMs), count);
+    return this.#sentMs + this.#link.delayMs;
+  }
+
+  /** When the peer's kernel learns that this end has closed. */
+  get #knownClosedMs(): number {
+    return Math.max(this.#closedMs, (this.#link && this.#peer!.#end?.atMs) ?? 0);
   }
 
   #continue(): void {
@@ -150,9 +173,10 @@ export class SimulatedSocket extends Duplex {
   #shutDown(isReset: boolean): void {
     const peer = this.#peer;
     if (peer === undefined || peer.#end !== undefined) return;
-    const atMs = Math.min(this.#thread.nowMs, this.#thread.process.endedMs);
+    const endedMs = Math.min(this.#thread.nowMs, this.#thread.process.endedMs);
     // A process that was killed in a blocking call never got to the writes after it.
-    while ((peer.#inbox.at(-1)?.atMs ?? 0) > atMs) peer.#inbox.pop();
+    while ((peer.#inbox.at(-1)?.writtenMs ?? 0) > endedMs) peer.#inbox.pop();
+    const atMs = this.#arrivalMs(endedMs, 0);
     peer.#end = { atMs, isReset };
     peer.#notify(atMs);
   }

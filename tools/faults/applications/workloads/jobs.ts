@@ -43,7 +43,7 @@ export class Jobs {
     this.#workers.add(process);
     const ended = await library.queue<string>(client, QUEUE_NAME).work(handle, { concurrency })
       .closed;
-    if (process.state === "running")
+    if (process.mustWork)
       this.#scene.report("progress", `the worker of ${process.name} stopped: ${ended}`);
   }
 
@@ -82,9 +82,15 @@ export class Jobs {
     this.#runs.set(data, [...runs, run]);
     process.note(`runs the job of ${data}`);
     scene.count("jobs");
-    if (previous?.process.state === "running") {
+    const cleanStopMs = previous?.process.cleanStopMs;
+    if (previous?.isFinished && cleanStopMs !== undefined && scene.lastFaultMs < cleanStopMs)
+      scene.report(
+        "stop",
+        `${process.name} repeats the job of ${data}, which ended in a clean stop`,
+      );
+    if (previous?.process.mustWork) {
       const { system, name } = previous.process;
-      if (!scene.troubles.excuseLoss(system.pid, previous.sinceMs - LEASE_MS, process.nowMs))
+      if (!scene.troubles.excuseLoss(system, previous.sinceMs - LEASE_MS, process.nowMs))
         scene.report("neighbor", `${process.name} repeats the job of ${data}, which ${name} had`);
     }
     return run;

@@ -40,8 +40,7 @@ export class Locks {
       const aborted = new Promise((resolve) => held.signal.addEventListener("abort", resolve));
       return this.#hold(process, held, () => (held.signal.aborted ? Promise.resolve() : aborted));
     });
-    if (process.state === "running")
-      this.#scene.report("progress", `${process.name} no longer waits to lead`);
+    if (process.mustWork) this.#scene.report("progress", `${process.name} no longer waits to lead`);
   }
 
   get unfinished(): string | undefined {
@@ -68,7 +67,7 @@ export class Locks {
     if (held.isHeld) {
       if (this.#latest.get(held.name) !== hold)
         scene.report("exclusion", `${what} outlasted its turn`);
-    } else if (process.state === "running" && !this.#mayLose(process, holdMsMax)) {
+    } else if (process.mustWork && !this.#mayLose(process, holdMsMax)) {
       scene.report("neighbor", `${what} lost it: ${held.signal.reason?.message}`);
     }
   }
@@ -80,6 +79,6 @@ export class Locks {
   }
 
   #mayLose({ system, nowMs }: AppProcess, marginMs: number): boolean {
-    return this.#scene.troubles.excuseLoss(system.pid, nowMs - LEASE_MS - marginMs, nowMs);
+    return this.#scene.troubles.excuseLoss(system, nowMs - LEASE_MS - marginMs, nowMs);
   }
 }

@@ -61,7 +61,14 @@ export class Reads {
   async #watch(process: AppProcess): Promise<void> {
     const seen: Change[] = [];
     this.#watched.set(process, seen);
-    for await (const { events } of process.client.watch({ prefix: "shared/" }, { fromRevision: 1 }))
-      seen.push(...events.map(changeOf));
+    try {
+      for await (const { events } of process.client.watch(
+        { prefix: "shared/" },
+        { fromRevision: 1 },
+      ))
+        seen.push(...events.map(changeOf));
+    } catch (error) {
+      if (this.#scene.removed !== process.system.machine) throw error;
+    }
   }
 }

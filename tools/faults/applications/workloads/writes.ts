@@ -18,6 +18,7 @@ interface Write {
   readonly process: AppProcess;
   /** For a delete, the put that has created its key. */
   readonly undoes: Write | undefined;
+  readonly sentMs: number;
   outcome: Result<unknown>["outcome"];
 }
 
@@ -123,12 +124,20 @@ export class Writes {
       }
       if (outcome === "rejected")
         scene.report("once", `${nameOf(write)} was refused, and took effect`);
+      if (this.#mayReadFirst(write)) continue;
       const earlier = latest.get(process);
       if (earlier !== undefined && revision < revisions.get(earlier.tag)!)
         scene.report("order", `${nameOf(write)} passed ${nameOf(earlier)}`);
       latest.set(process, write);
     }
     return revisions;
+  }
+
+  /** An add reads first, and so leaves the order, for ten seconds after a cluster has refused an exchange. */
+  #mayReadFirst({ kind, process, sentMs }: Write): boolean {
+    if (kind !== "add" || process.program.machine === undefined) return false;
+    const { hasExchangesSinceMs = Infinity, firstFailoverMs } = this.#scene;
+    return firstFailoverMs < hasExchangesSinceMs && sentMs < hasExchangesSinceMs + 11_000;
   }
 
   #putOrDelete(process: AppProcess, entries: Write[]): Promise<unknown> {
@@ -148,7 +157,7 @@ export class Writes {
     undoes?: Write,
   ): Promise<void> {
     const tag = `write ${this.#all.length}`;
-    const write: Write = { tag, kind, process, undoes, outcome: "unknown" };
+    const write: Write = { tag, kind, process, undoes, sentMs: process.nowMs, outcome: "unknown" };
     this.#all.push(write);
     process.note(`sends ${tag} (${kind})`);
     const options = kind === "put" || kind === "txn" ? drawBounds(process) : undefined;
