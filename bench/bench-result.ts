@@ -22,7 +22,7 @@ export interface ScenarioResult {
   readonly run?: Run;
 }
 
-/** The output of `bench jobs` or `bench steps`, which has a table of its own. */
+/** The output of `bench jobs`, `steps` or `machines`, which has a table of its own. */
 export interface JobsResult
   extends Pick<ScenarioResult, "title" | "notes" | "disturbances" | "run"> {
   readonly table: Table;
@@ -48,6 +48,7 @@ export interface BenchResult extends Run {
   readonly failures: Readonly<Partial<Record<ScenarioName, string>>>;
   readonly jobs?: JobsResult;
   readonly steps?: JobsResult;
+  readonly machines?: JobsResult;
 }
 
 /** Adds the format version. */

@@ -2,6 +2,7 @@ import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
+import { MACHINES_HELP, machines } from "./machines/machines.js";
 import { regress } from "./regress.js";
 import { printJudgements, printScenario } from "./report/print.js";
 import { REPORT_HELP, report } from "./report/report.js";
@@ -28,6 +29,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- jobs [ROW]… [options]
        npm run bench -- steps [options]
+       npm run bench -- machines [options]
        npm run bench -- report FILE… [--json FILE]
 
 Default scenarios (50 minutes in total, longer on a busy machine):
@@ -67,7 +69,8 @@ scale     measures the cost of calls in stores of these sizes. Exits with 1 if a
           constant grows with the store, or any cost grows faster than the number of keys.
 ${REPORT_HELP}
 ${JOBS_HELP}
-${STEPS_HELP}`;
+${STEPS_HELP}
+${MACHINES_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
   const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -80,6 +83,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
   if (command === "steps") return await steps(rest);
+  if (command === "machines") return await machines(rest);
   if (command === "report") return report(root, rest);
   const result = await run(parseRun(args), printScenario);
   if (!result.isQuick) printJudgements(judge(result));

@@ -8,6 +8,12 @@ export interface PostgresServer extends AsyncDisposable {
   readonly version: string;
 }
 
+interface Replication {
+  readonly standbyOf?: PostgresServer;
+  /** Whether a commit waits until a standby has synced it. */
+  readonly waitsForStandby?: boolean;
+}
+
 /** Debian keeps the server's programs out of `PATH`. */
 const debianFolder = "/usr/lib/postgresql";
 
@@ -30,19 +36,25 @@ function unprivileged(): { uid: number; gid: number } | undefined {
 }
 
 /** Starts a server with the default settings, which sync each commit. `folder` must not exist. */
-export async function startPostgres(folder: string): Promise<PostgresServer> {
+export async function startPostgres(
+  folder: string,
+  { standbyOf, waitsForStandby = false }: Replication = {},
+): Promise<PostgresServer> {
   const user = unprivileged();
-  mkdirSync(folder);
+  mkdirSync(folder, 0o700);
   if (user !== undefined) chownSync(folder, user.uid, user.gid);
   const options = { ...user, cwd: folder };
   const init = ["--pgdata", ".", "--auth", "trust", "--username", "postgres", "--no-sync"];
-  execFileSync(programOf("initdb"), init, { ...options, stdio: ["ignore", "ignore", "inherit"] });
+  const copy = ["--pgdata", ".", "-R", "-c", "fast", "--no-sync", "--dbname", standbyOf?.url ?? ""];
+  const [name, args] = standbyOf === undefined ? ["initdb", init] : ["pg_basebackup", copy];
+  execFileSync(programOf(name), args, { ...options, stdio: ["ignore", "ignore", "inherit"] });
   const [address = ""] = await freeAddresses(1);
   const [host = "", port = ""] = address.split(":");
   const command = [programOf("postgres"), "-D", ".", "-h", host, "-p", port, "-k", ""];
+  if (waitsForStandby) command.push("-c", "synchronous_standby_names=ANY 1 (*)");
   // Unlike SIGKILL, SIGQUIT also ends the server's own children.
   const server = new Program(command, { ...options, killSignal: "SIGQUIT" });
-  await server.says(/ready to accept connections/);
+  await server.says(/ready to accept (read-only )?connections/);
   return {
     url: `postgres://postgres@${address}/steps`,
     version: /PostgreSQL ([\d.]+)/.exec(server.stderr)?.[1] ?? "of an unknown version",

@@ -23,7 +23,7 @@ export function findValkey(): { readonly program: string; readonly version: stri
 /** Starts the server that `findValkey` finds. A durable one syncs each write before it responds. */
 export async function startValkey(
   folder: string,
-  { isDurable = true } = {},
+  { isDurable = true, replicaOf }: { isDurable?: boolean; replicaOf?: number } = {},
 ): Promise<ValkeyServer> {
   const found = findValkey();
   if (found === undefined) {
@@ -42,6 +42,8 @@ export async function startValkey(
     "--dir",
     folder,
     ...durable,
+    ...["--repl-diskless-sync-delay", "0"],
+    ...(replicaOf === undefined ? [] : ["--replicaof", host, String(replicaOf)]),
   ]);
   await server.says(/Ready to accept connections/, startTimeoutMs);
   const stop = () => server[Symbol.asyncDispose]();

@@ -33,7 +33,7 @@ export function scenarioOf(result: BenchResult, name: ScenarioName): ScenarioRes
   return result.scenarios[name] ?? missing(`the scenario ${name}`);
 }
 
-export function tableOf(result: BenchResult, name: "jobs" | "steps"): JobsResult {
+export function tableOf(result: BenchResult, name: "jobs" | "steps" | "machines"): JobsResult {
   return result[name] ?? missing(`the table of bench ${name}`);
 }
 

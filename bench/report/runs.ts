@@ -19,6 +19,7 @@ export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult
     failures: { ...Object.fromEntries(stillFailed), ...later.failures },
     ...(later.jobs && { jobs: dated(later.jobs) }),
     ...(later.steps && { steps: dated(later.steps) }),
+    ...(later.machines && { machines: dated(later.machines) }),
   };
 }
 

@@ -2,6 +2,7 @@ import type { BenchResult } from "../bench-result.js";
 import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
 import { besideEtcd } from "./questions/etcd.js";
 import { besideBullmq, besideDbos, besidePlainjob, coldStart } from "./questions/jobs.js";
+import { onThreeMachines } from "./questions/machines.js";
 import { besideRedis, besideSqlite } from "./questions/one-machine.js";
 import { figure, isLoss, type Question, ratioText } from "./questions/question.js";
 import { asDataGrows } from "./questions/size.js";
@@ -33,6 +34,7 @@ export function questionsOf(result: BenchResult): Question[] {
     besideBullmq,
     besidePlainjob,
     besideDbos,
+    onThreeMachines,
     besideEtcd,
   ];
   return [...questions, asDataGrows, coldStart].map((question) => question(result));
