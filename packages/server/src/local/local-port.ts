@@ -23,6 +23,11 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
 
 /** How long `close` waits for calls in flight. */
 const drainTimeoutMs = 5_000;
+/**
+ * A member's call that takes longer is waiting for a leader, and its guest repeats it at the next host.
+ * Meanwhile the closing member could be elected, and would hold up the whole cluster.
+ */
+const memberDrainTimeoutMs = 1_000;
 
 /**
  * Serves a node to other processes on this machine over a Unix socket in the data directory. Any
@@ -83,8 +88,13 @@ export class LocalPort {
     if (isLocked) await this.#socket?.removeName();
     // The server stops listening now, and resolves once its connections have closed.
     const stopped = this.#socket?.close();
-    await Promise.all([this.#frames?.close(drainTimeoutMs), this.#served?.close()]);
+    await Promise.all([this.#frames?.close(this.#drainTimeoutMs), this.#served?.close()]);
     await stopped;
+  }
+
+  get #drainTimeoutMs(): number {
+    const { members } = this.#options.node.status().configuration;
+    return members.length > 1 ? memberDrainTimeoutMs : drainTimeoutMs;
   }
 
   #accept(socket: Socket): void {
@@ -113,7 +123,7 @@ export class LocalPort {
     const options: ServingOptions = {
       ...this.#options,
       ports: { ...ports, clients: ports.guests },
-      drainTimeoutMs,
+      drainTimeoutMs: this.#drainTimeoutMs,
       callers: { of: () => PROGRAM },
       // One connection carries all of a process's clients, so only the node's own limits apply.
       limits: { watchesPerConnectionMax: Number.POSITIVE_INFINITY },
