@@ -105,10 +105,10 @@ export class Cluster {
     for (const process of member.living) if (!process.program.settings.mayHost) process.stop();
     this.#setApart(member, Number.POSITIVE_INFINITY);
     operator.tell(async () => {
-      await operator.attempt(
-        "a removal",
-        operator.engine!.admin.removeMember(member.machine.number),
-      );
+      const remove = () => operator.engine!.admin.removeMember(member.machine.number);
+      const mayFail = ({ code }: { readonly code: string }) => code === "QUORUM_AT_RISK";
+      while ((await operator.attempt("a removal", remove(), { mayFail })).outcome === "rejected")
+        await operator.sleep(1_000);
       this.#removal = "done";
     });
   }
