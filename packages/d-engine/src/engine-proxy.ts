@@ -30,16 +30,6 @@ export abstract class EngineProxy extends EngineHandle {
     this.auth = authOver(node.control);
   }
 
-  /** See `RecipeScope.memberClocks`. @internal */
-  protected readonly memberClocks = async (): Promise<readonly MemberClock[]> => {
-    try {
-      return (await this.control({ method: "memberClocks", args: [] })) as MemberClock[];
-    } catch (error) {
-      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
-      return [];
-    }
-  };
-
   /** The `host:port` that the node listens on, or `undefined` if it is not listening. */
   get address(): string | undefined {
     return this.#node.address;
@@ -53,5 +43,15 @@ export abstract class EngineProxy extends EngineHandle {
   /** Fetches the node's counters since it last started, and its current queue lengths. */
   async metrics(): Promise<DriverMetrics> {
     return (await traced(this.control({ method: "metrics", args: [] }))) as DriverMetrics;
+  }
+}
+
+/** See `RecipeScope.memberClocks`. */
+export async function memberClocksOf(control: ControlPort): Promise<readonly MemberClock[]> {
+  try {
+    return (await control({ method: "memberClocks", args: [] })) as MemberClock[];
+  } catch (error) {
+    if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
+    return [];
   }
 }

@@ -27,7 +27,8 @@ describe.skipIf(process.platform !== "linux")(
       const [one, two, holder] = await Promise.all([
         EmbeddedEngine.start(join(folder, "1"), member(1)),
         EmbeddedEngine.start(join(folder, "2"), member(2)),
-        startedProcess(dataDir, { settings: member(3) }),
+        // A session would be a second lease, which ends by itself.
+        startedProcess(dataDir, { settings: { ...member(3), exactlyOnce: false } }),
       ]);
       await using _one = one;
       await using _two = two;

@@ -65,8 +65,6 @@ const takeoverStaggerMs = 25;
 const temporaryDelayMs = 300;
 /** How long a process leaves the directory to one that takes precedence. */
 const precedenceMs = 2_000;
-/** No ordinary election takes this long. */
-const leaderlessMsMax = 5_000;
 
 /**
  * Decides whether this process hosts the engine for a shared directory or connects to another
@@ -87,8 +85,7 @@ export class HostElection implements SharedSurroundings {
   takeover: Takeover | undefined;
   /** Whether the host has reported that its cluster has no leader. */
   lacksLeader: (() => boolean) | undefined;
-  /** Since when that is so, if there has been a leader before. */
-  leaderlessSinceMs: number | undefined;
+  lacksMajority = false;
   /** Why this process last failed to take over, even if another one has done so since. */
   hostingError: unknown;
   readonly #config: HostElectionConfig;
@@ -165,11 +162,6 @@ export class HostElection implements SharedSurroundings {
 
   get hostsMember(): boolean {
     return this.#engine?.hasPeers === true;
-  }
-
-  get lacksMajority(): boolean {
-    const sinceMs = this.leaderlessSinceMs;
-    return sinceMs !== undefined && this.#deps.clock.nowMs() - sinceMs >= leaderlessMsMax;
   }
 
   /** The engine, if this process is currently the host. */

@@ -1,11 +1,12 @@
 import { resolve } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { files } from "@d-engine/platform/internal";
-import { ENGINE_DEFAULTS, nodeClock } from "@d-engine/server";
+import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
 import { followTakeovers } from "./follow-takeovers.js";
 import { HostElection } from "./host-election.js";
 import { HostStatus, isAlone, isIsolated } from "./host-status.js";
+import { followLeader } from "./leaderless.js";
 import { LostSettings } from "./lost-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
@@ -87,14 +88,7 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
     (status.current.marksAlone === true && isMarkedAlone(lockDirectory));
   const takeover = followTakeovers(election, cannotLoseLeases);
   election.takeover = takeover;
-  election.lacksLeader = () =>
-    status.current.leader === undefined && (election.hostsMember || !isAlone(status.current));
-  let hasHadLeader = status.current.leader !== undefined;
-  status.subscribe(() => {
-    hasHadLeader ||= status.current.leader !== undefined;
-    if (hasHadLeader && election.lacksLeader?.()) election.leaderlessSinceMs ??= nodeClock.nowMs();
-    else election.leaderlessSinceMs = undefined;
-  });
+  followLeader(election, status);
   const isHonored = (): boolean =>
     status.current.readsRenewalFiles === true && isAlone(status.current);
   election.standby = new DirectoryStandby({

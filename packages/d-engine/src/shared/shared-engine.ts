@@ -7,7 +7,7 @@ import { acrossTakeover } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
 import type { DirectoryAccess } from "../engine-handle.js";
-import { EngineProxy } from "../engine-proxy.js";
+import { EngineProxy, memberClocksOf } from "../engine-proxy.js";
 import { explainLimit, limitsOf } from "../limits-in-force.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
 import type { WaitReadyOptions } from "../wait-ready.js";
@@ -77,7 +77,7 @@ export class SharedEngine extends EngineProxy implements Engine {
       engine: election,
       logger,
       clusterState,
-      memberClocks: this.memberClocks,
+      memberClocks: () => memberClocksOf(this.control),
     });
   }
 

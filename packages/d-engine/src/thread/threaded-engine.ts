@@ -15,7 +15,7 @@ import { DirectoryStandby, EngineFailure, LOCK_NAME } from "@d-engine/server/int
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
 import type { DirectoryAccess } from "../engine-handle.js";
-import { EngineProxy } from "../engine-proxy.js";
+import { EngineProxy, memberClocksOf } from "../engine-proxy.js";
 import { isAlone } from "../shared/host-status.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
 import { EngineThread } from "./engine-thread.js";
@@ -63,7 +63,7 @@ export class ThreadedEngine extends EngineProxy implements Engine {
     this.#recipes = new RecipeScope(() => this.#newClient(), {
       logger,
       clusterState,
-      memberClocks: this.memberClocks,
+      memberClocks: () => memberClocksOf(this.control),
     });
     this.#path = resolve(config.dataDir);
     this.#closeTimeoutMs = config.closeTimeoutMs ?? ENGINE_DEFAULTS.closeTimeoutMs;

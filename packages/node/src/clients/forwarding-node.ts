@@ -107,6 +107,7 @@ export class ForwardingNode implements LocalNode {
     keys: readonly Uint8Array[],
     options: ReadRequestOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
+    if (this.#node.isOnlyMember) return this.#node.read(keys, options);
     return this.#read(
       () => this.#node.read(keys, options),
       options,
@@ -126,6 +127,7 @@ export class ForwardingNode implements LocalNode {
   }
 
   query(query: Uint8Array | KvQuery, options: QueryRequestOptions = {}): Promise<KvQueryResult> {
+    if (this.#node.isOnlyMember) return this.#node.query(query, options);
     return this.#read(
       () => this.#node.query(query, options),
       options,
