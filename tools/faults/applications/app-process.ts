@@ -166,7 +166,12 @@ export class AppProcess {
       this.pending.delete(pending);
       const calmMs = Math.round(this.scene.troubles.calmMs(pending.sinceMs, this.nowMs));
       const rule = what === "close" ? "stop" : "progress";
-      if (calmMs > withinMs && this.scene.removed !== this.system.machine)
+      // A member's host may leave first. The guest's calls then end with its own close.
+      const isLeftAlone = this.state === "stopping" && this.program.machine !== undefined;
+      if (
+        calmMs > Math.max(withinMs, isLeftAlone ? closeMsMax : 0) &&
+        this.scene.removed !== this.system.machine
+      )
         this.scene.report(rule, `${this.name}: ${what} took ${calmMs} ms`);
     }
   }
