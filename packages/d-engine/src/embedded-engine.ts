@@ -155,6 +155,10 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
         metrics: () => this.metrics(),
         status,
         memberClocks,
+        backUpBeforeExit: () =>
+          started.backups?.unsavedIndex === undefined
+            ? undefined
+            : started.backups.beforeExit(this.#closeTimeoutMs),
         handOver,
       },
       nodeClock,

@@ -1,4 +1,8 @@
+import { execFile } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { ROOT } from "@d-engine/harness";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { EmbeddedEngine, ThreadedEngine } from "../src/index.js";
@@ -34,4 +38,18 @@ it("still tells the program of progress and events from that thread", async () =
   expect(onRole.mock.calls.map(([{ role }]) => role)).toContain("leader");
   await host({ ...settings, onProgress });
   expect(onProgress).toHaveBeenCalled();
+});
+
+it("backs up the last writes of a program that ends without closing its engine", async () => {
+  const folder = temporaryDirectory();
+  const settings = { listen: await freeAddress(), backupTo: join(folder, "backups") };
+  const program = `const { SharedEngine } = require(${JSON.stringify(join(ROOT, "lib/index.cjs"))});
+    SharedEngine.start("./data", ${JSON.stringify(settings)}).then(async (engine) => {
+      await engine.client().put("a", "first");
+      await engine.admin.backUp();
+      await engine.client().put("a", "last");
+    });`;
+  await promisify(execFile)(process.execPath, ["--eval", program], { cwd: folder });
+  const restored = await host({ backupTo: settings.backupTo, restoreIfEmpty: true });
+  expect(await restored.client().getString("a")).toBe("last");
 });

@@ -75,6 +75,16 @@ export class ThreadedEngine extends EngineProxy implements Engine {
       isLoneHost: () => false,
     });
     void thread.closed.then((failure) => this.#leaseEnd.report(failure));
+    if (config.backupTo) this.#backUpAtExit();
+  }
+
+  /** The engine's thread cannot see that the program has run out of work. */
+  #backUpAtExit(): void {
+    // An engine that cannot do this any more has logged why.
+    const backUp = () =>
+      void this.control({ method: "backUpBeforeExit", args: [] }).catch(() => undefined);
+    process.once("beforeExit", backUp);
+    void this.#thread.closed.then(() => process.off("beforeExit", backUp));
   }
 
   /**

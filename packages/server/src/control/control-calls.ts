@@ -60,6 +60,7 @@ export type ControlMethod =
   | "metrics"
   | "status"
   | "memberClocks"
+  | "backUpBeforeExit"
   | "handOver"
   | "openDownload"
   | "readDownload"

@@ -15,6 +15,8 @@ export interface Controlled {
   readonly auth: () => AuthAdmin;
   readonly metrics: () => unknown;
   readonly status: () => EngineStatus;
+  /** Uploads the last writes of a program that ends without closing its engine. */
+  readonly backUpBeforeExit?: () => Promise<void> | undefined;
   readonly memberClocks?: () => Promise<unknown>;
   /** Leaves the directory to a process that has `duty`. Returns false if the node stays without it. */
   readonly handOver?: (duty: HostDuty) => boolean;
@@ -48,6 +50,8 @@ export class ControlServer {
         return this.#engine.status();
       case "memberClocks":
         return (await this.#engine.memberClocks?.()) ?? [];
+      case "backUpBeforeExit":
+        return await this.#engine.backUpBeforeExit?.();
       case "handOver":
         return this.#engine.handOver?.(args[0] === "backups" ? "backups" : "listen") ?? false;
       case "openDownload":
