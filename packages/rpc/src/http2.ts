@@ -16,7 +16,6 @@ export { type ChannelOptions, Http2Channel } from "./client/http2-channel.js";
 export { socketPlace } from "./client/socket-place.js";
 export { connectFailure } from "./client/tls-failure.js";
 export { ByteQueue } from "./http2/byte-queue.js";
-export { COMPRESSION_HEADER, Compressor } from "./http2/compressor.js";
 export { outgoingConnectionErrors } from "./http2/connection-errors.js";
 export { ConnectionFault } from "./http2/connection-fault.js";
 export { ACCEPTED_ENCODINGS } from "./http2/decompression.js";

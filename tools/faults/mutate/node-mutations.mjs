@@ -237,7 +237,7 @@ export const nodeMutations = [
     file: "packages/node/src/kv-node/backpressure-queue.ts",
     find: "this.#isUnsorted = counted > 0;",
     replace: "",
-    tests: ["packages/node/src/kv-node/backpressure-queue.test.ts"],
+    tests: ["packages/node/src/clients/backpressure-queue.test.ts"],
   },
   {
     name: "deferred-without-full-ttl",

@@ -5,8 +5,6 @@ import type { RequestHeaders } from "@d-engine/rpc/http2";
 import {
   ACCEPTED_ENCODINGS,
   type BadMessage,
-  COMPRESSION_HEADER,
-  Compressor,
   H2_CODE,
   type HeaderFields,
   type Http2Stream,
@@ -14,6 +12,7 @@ import {
   MessageReader,
   type StreamListener,
 } from "@d-engine/rpc/http2";
+import { COMPRESSION_HEADER, Compressor } from "@d-engine/rpc/internal";
 import { REQUEST_BYTES_BOUND } from "../message-sizes.js";
 import type { HeldRequest, RequestAccount } from "../request-memory.js";
 

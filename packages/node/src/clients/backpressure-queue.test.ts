@@ -2,9 +2,9 @@ import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { put } from "../driver/testing/commands.js";
 import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
-import { BackpressureQueue, type BackpressureQueueSetup } from "./backpressure-queue.js";
+import { BackpressureQueue, type BackpressureQueueSetup } from "../kv-node/backpressure-queue.js";
+import { ProcessRef } from "../kv-node/process-ref.js";
 import { EmbeddedClient } from "./embedded-client.js";
-import { ProcessRef } from "./process-ref.js";
 
 let running: RunningKvNode;
 let client: EmbeddedClient;
