@@ -19,7 +19,7 @@ import {
 } from "@d-engine/core";
 import { DamagedPage } from "@d-engine/core/internal";
 import type { Access } from "./auth/access.js";
-import type { AuthState } from "./auth/auth-state.js";
+import { AuthState } from "./auth/auth-state.js";
 import { queryDenialOf } from "./auth/authorize.js";
 import { NamedPut } from "./auth/named-put.js";
 import { CommandAdmission } from "./check/command-admission.js";
@@ -213,6 +213,18 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** The current users and roles. */
   get auth(): AuthState {
     return this.#store.auth;
+  }
+
+  /** Turns authentication on without a log entry, in a state that is being repaired. @internal */
+  requireLogins(tokenKey: Uint8Array): void {
+    const { revision, users, roles } = this.#store.auth;
+    this.#store.auth = new AuthState({
+      revision: revision + 1,
+      enabled: true,
+      tokenKey,
+      users,
+      roles,
+    });
   }
 
   /**

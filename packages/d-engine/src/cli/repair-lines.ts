@@ -26,6 +26,12 @@ export function reportLines(report: RepairReport): readonly string[] {
     lines.push(`snapshot   up to entry ${index} of term ${term}, ${isDamaged ? "damaged" : "ok"}`);
   }
   lines.push(...checkpointLines(report), ...affectedLines(report));
+  if (report.turnsAuthenticationOn) {
+    lines.push(
+      "users      may be lost, so a repair turns authentication on, and other machines may be locked out.",
+      '           Before the node listens again, run "d-engine auth disable", add the users, and enable it',
+    );
+  }
   for (const { first, last } of shortened(readable)) {
     lines.push(`entries    ${first} to ${last.index} can be read, the last of term ${last.term}`);
   }
@@ -81,7 +87,7 @@ function affectedLines({ affected }: RepairReport): readonly string[] {
     return [
       ...lines,
       "lost       the root of the newest pages, and all later writes; the last transaction may be incomplete",
-      "lost       users and roles, or their latest changes: authentication may be off after the repair",
+      "lost       users and roles, or their latest changes",
     ];
   }
   const others = [...(hasHistory ? ["history"] : []), ...(hasLeaseData ? ["lease data"] : [])];

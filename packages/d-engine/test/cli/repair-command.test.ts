@@ -5,6 +5,8 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -169,6 +171,46 @@ describe("d-engine repair", () => {
     });
     expect(await held()).toEqual({ keys: 40, revision: 40 });
   });
+
+  it.each([true, false])(
+    "keeps authentication as it was if the root is lost (on: %s)",
+    async (isOn) => {
+      {
+        await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
+        await engine.waitReady({ timeoutMs: 5_000 });
+        await engine.auth.addUser("root", { password: "a made-up password" });
+        await engine.auth.grantRole("root", "root");
+        if (isOn) await engine.auth.enable();
+        for (let i = 0; i < 12; i++) {
+          const puts = Array.from({ length: 2_000 }, (_, at) => ({
+            kind: "put",
+            key: `k${i}/${at}`,
+            value: "paid".repeat(50),
+          }));
+          await engine
+            .client()
+            .txn()
+            .then(...puts)
+            .commit();
+        }
+        await engine.admin.compact();
+        await engine.client().put("last", "");
+      }
+      for (const name of readdirSync(join(dataDir, "pages"))) {
+        const path = join(dataDir, "pages", name);
+        if (name.endsWith(".root")) rmSync(path);
+        else truncateSync(path, Math.max(0, statSync(path).size - 4_096));
+      }
+      const repaired = await report("--apply", "--accept-data-loss");
+      expect(repaired.affected?.isRootLost).toBe(true);
+      expect(repaired.turnsAuthenticationOn ?? false).toBe(isOn);
+      await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
+      await engine.waitReady({ timeoutMs: 5_000 });
+      expect((await engine.auth.describe()).enabled).toBe(isOn);
+      await engine.auth.disable();
+      await engine.auth.addUser("root", { password: "another password" });
+    },
+  );
 
   it("names the keys in damaged pages, and keeps all others", async () => {
     {

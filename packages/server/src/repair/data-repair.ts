@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { snapshotPieces } from "@d-engine/backup/internal";
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
@@ -9,6 +10,7 @@ import { forgetPendingJoin } from "../bootstrap/pending-join.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
 import type { LoadedState } from "./load-state.js";
+import { needsLogins } from "./needs-logins.js";
 import type {
   LostEntries,
   ReadableContent,
@@ -64,7 +66,12 @@ export class DataRepair implements AsyncDisposable {
     try {
       const loaded = await loadNewest(repair, { onProgress });
       const state = loaded?.isCustom === false ? loaded.state : undefined;
-      const opened = new DataRepair(repair, await reportOf(repair, loaded), state);
+      const found = await reportOf(repair, loaded);
+      const losesWrites = state !== undefined && found.remedy !== "mend";
+      const isLocked = losesWrites && (await needsLogins(repair, loaded!));
+      if (isLocked) state.store!.requireLogins(randomBytes(32));
+      const report: RepairReport = isLocked ? { ...found, turnsAuthenticationOn: true } : found;
+      const opened = new DataRepair(repair, report, state);
       opened.#onProgress = onProgress;
       return opened;
     } catch (error) {

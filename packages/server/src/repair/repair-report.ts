@@ -60,6 +60,11 @@ export interface RepairReport {
   readonly hasConflict?: true;
   /** Present if the data is that of a custom state machine, whose commands were not checked. */
   readonly isCustom?: true;
+  /**
+   * Present if the store may have required authentication in writes that are lost. A repair or
+   * salvage then turns it on, so that the data is not open to the network.
+   */
+  readonly turnsAuthenticationOn?: true;
 }
 
 /** The data in the damaged pages at the time of the checkpoint. Later puts may have replaced keys. */
