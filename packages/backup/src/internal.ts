@@ -10,7 +10,8 @@ export {
 export { recordChoice } from "./catalog/line-records.js";
 export { storeChanges } from "./catalog/old-succession.js";
 export { type RestorableSpan, restorableSpans } from "./catalog/restorable-spans.js";
-export { type Catalog, readCatalog } from "./catalog/stored-line.js";
+export { readLocation } from "./catalog/store-location.js";
+export { type Catalog, readCatalog, type StoredLine } from "./catalog/stored-line.js";
 export { Succession } from "./catalog/succession.js";
 export {
   BACKUP_SEAL_BYTES,
@@ -18,6 +19,7 @@ export {
   type BackupSource,
   backupPieces,
   encryptedSource,
+  isSecrets,
   type ReadBackupOptions,
   unchangedSnapshot,
   verifyBackup,
@@ -40,8 +42,9 @@ export { runSteps } from "./format/offline-pages.js";
 export { readSnapshot, type SnapshotPieces } from "./format/read-snapshot.js";
 export { readSnapshotHead } from "./format/snapshot-head.js";
 export { type OfflineState, snapshotPieces } from "./format/snapshot-pieces.js";
+export { type CheckedLatest, checkLatest } from "./restore/check-latest.js";
 export { laterWrites } from "./restore/later-writes.js";
-export { type LatestOptions, loadLatest, planRestore } from "./restore/load-latest.js";
+export { type LatestOptions, loadLatest } from "./restore/load-latest.js";
 export {
   type BackupTransform,
   type RestoreBackupOptions,
@@ -80,3 +83,4 @@ export { backUpAtExit } from "./upload/back-up-at-exit.js";
 export type { BackedUpNode, BackupCounters } from "./upload/backed-up-node.js";
 export { BackupScheduler } from "./upload/backup-scheduler.js";
 export { hasWrites } from "./upload/has-writes.js";
+export type { Standing } from "./upload/standing.js";

@@ -1,8 +1,17 @@
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { recordChoice } from "./catalog/line-records.js";
+import { BackupKey } from "./format/backup-key.js";
 import { BackedUpStore } from "./testing/backed-up-store.js";
+
+// Each restore derives its keys anew, and the real scrypt takes a tenth of a second.
+vi.mock("node:crypto", async (original) => {
+  const crypto = await original();
+  const scrypt = (secret, salt, bytes, _cost, done) =>
+    done(null, Buffer.from(crypto.hkdfSync("sha256", secret, salt, "", bytes)));
+  return { ...crypto, scrypt };
+});
 
 const hour = 3_600_000;
 const WEIGHTS = {
@@ -20,6 +29,9 @@ const WEIGHTS = {
   start: 30,
   choose: 25,
   recover: 5,
+  rekey: 8,
+  comeBack: 25,
+  damage: 10,
 };
 const event = fc.record({
   kind: fc.oneof(
@@ -42,6 +54,7 @@ interface Machine {
   history: History;
   readonly goesBack?: boolean;
   readonly isCopy?: boolean;
+  readonly hasCrashed?: boolean;
 }
 
 /** A history that a restore must return or offer. One without writes gives way to those it replaced. */
@@ -67,6 +80,10 @@ class Operator {
   #running: Machine[];
   /** Directories that have been restored or copied, and not yet started. */
   #waiting: Machine[] = [];
+  /** Machines that have stopped or crashed, and have kept their disks. */
+  readonly #stopped: Machine[] = [];
+  /** Every `backupKey` so far, the newest first. */
+  #secrets = [""];
   #tips: Tip[] = [];
   /** The restore points that `backUp` has returned. */
   #points: { revision: number; atMs: number; history: History; cluster: string }[] = [];
@@ -87,6 +104,8 @@ class Operator {
     if (kind === "wait") await this.#wait(pick % 7 === 0 ? 60 : pick % 5);
     else if (kind === "start") await this.#start(one(this.#waiting, pick));
     else if (kind === "choose" || kind === "recover") await this.#choose(kind, pick, skewMs);
+    else if (kind === "comeBack") await this.#comeBack(pick);
+    else if (kind === "damage") await this.#damage(pick);
     else if (kind === "undo") await this.#undo(pick, skewMs);
     else if (kind === "restore" || kind === "deploy") {
       if (isForked) return;
@@ -105,6 +124,11 @@ class Operator {
       store.start();
       await store.backUp();
     }
+    if (kind === "rekey") {
+      this.#secrets = [`secret ${this.#count++}`, ...this.#secrets];
+      store.start({ backupKey: this.#secrets });
+      await store.backUp();
+    }
     if (kind === "lock") {
       store.apply({ kind: "leaseGrant", id: 1, ttlMs: 5_000, session: false });
       store.put("lock", "", 1);
@@ -112,8 +136,47 @@ class Operator {
     }
     if (kind === "crash") store.put("k-lost");
     if (kind === "stop") await store.stop();
-    if (kind === "crash" || kind === "stop")
+    if (kind === "crash" || kind === "stop") {
       this.#running = this.#running.filter((other) => other !== machine);
+      this.#stopped.push({ ...machine, hasCrashed: kind === "crash" });
+    }
+  }
+
+  get #key() {
+    return new BackupKey(this.#secrets);
+  }
+
+  /** An old disk is behind if a current store has all of its keys and more, and none has the same. */
+  async #comeBack(pick: number): Promise<void> {
+    const machine = one([...this.#stopped, ...this.#waiting.filter(({ isCopy }) => isCopy)], pick);
+    if (machine === undefined) return;
+    const keys = keysIn(machine.history);
+    const fuller = this.#tips
+      .map(({ history }) => keysIn(history))
+      .filter((tip) => holds(tip, keys));
+    const isBehind =
+      !machine.hasCrashed && fuller.length > 0 && !fuller.some((tip) => holds(keys, tip));
+    const standing = await machine.store.standing({ backupKey: this.#secrets });
+    // A disk whose backups have expired may be unknown, or may look like one side of a fork.
+    if (this.#keepsAll) expect(standing).toBe(isBehind ? "behind" : "fit");
+    else if (standing === "behind") expect(isBehind).toBe(true);
+  }
+
+  /** The check passes exactly if the restore does, and then both have all keys. */
+  async #damage(pick: number): Promise<void> {
+    if (this.#tips.length > 1) return;
+    const { target } = this.#first;
+    const files = [...target.objects("backup").slice(-2), ...target.objects("piece").slice(-3)];
+    const { name } = one(files, pick)!;
+    const keys = keysIn(this.#tips[0]!.history);
+    target.flipBit(name);
+    const checked = await this.#first.check({ key: this.#key }).catch((error) => error);
+    const restored = await this.#first.restored({ key: this.#key }).catch((error) => error);
+    target.flipBit(name);
+    if (restored instanceof Error)
+      return expect(checked).toMatchObject({ code: "DATA_CORRUPTION" });
+    expect(keysOf(restored)).toEqual(keys);
+    expect(checked.summary.store.keys - checked.droppedKeys).toBe(restored.machine.keys);
   }
 
   async #write(machine: Machine, count: number, bytes: number): Promise<void> {
@@ -154,7 +217,7 @@ class Operator {
 
   async #restore(options: object, history: History, skewMs: number, goesBack = false) {
     const clock = { wallMs: () => this.#first.target.nowMs + skewMs };
-    const store = await this.#first.restored({ ...options, clock });
+    const store = await this.#first.restored({ ...options, clock, key: this.#key });
     store.skewMs = skewMs;
     expect(keysOf(store)).toEqual(keysIn(history));
     this.#waiting.push({ store, history, goesBack });
@@ -187,7 +250,7 @@ class Operator {
     if (this.#tips.length === 1) return;
     const { target } = this.#first;
     const cluster = one(await this.#offered(), pick)!;
-    const keys = keysOf(await this.#first.load({ cluster }));
+    const keys = keysOf(await this.#first.load({ cluster, key: this.#key }));
     for (const { history } of this.#tips) this.#contested.add(`${keysIn(history)}`);
     this.#tips = this.#tips.filter(({ history }) => `${keysIn(history)}` === `${keys}`);
     if (kind === "choose")
@@ -197,7 +260,7 @@ class Operator {
 
   /** Resolves to the values of `--cluster` that a restore asks for, or to `[""]`. */
   async #offered(): Promise<string[]> {
-    const error = await this.#first.load().then(
+    const error = await this.#first.load({ key: this.#key }).then(
       () => undefined,
       (thrown: Error) => thrown,
     );
@@ -209,7 +272,7 @@ class Operator {
   async check(): Promise<void> {
     const found: string[] = [];
     for (const cluster of await this.#offered())
-      found.push(`${keysOf(await this.#first.load({ cluster }))}`);
+      found.push(`${keysOf(await this.#first.load({ cluster, key: this.#key }))}`);
     expect(found.sort()).toEqual(this.#tips.map(({ history }) => `${keysIn(history)}`).sort());
   }
 

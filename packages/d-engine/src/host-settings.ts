@@ -43,7 +43,8 @@ export function lostSettings(asked: SettingHashes, host: EngineStatus): string[]
 }
 
 function hashOf(name: string, value: unknown): string {
-  const text = String(value);
+  // Only the first secret encrypts.
+  const text = String(name === "backupKey" && Array.isArray(value) ? (value[0] ?? "") : value);
   const isPath = name === "backupTo" && !text.includes("://");
   return createHash("sha256")
     .update(isPath ? resolve(text) : text)

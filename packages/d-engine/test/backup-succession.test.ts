@@ -111,13 +111,21 @@ it("an old copy of the directory becomes current, and a fresh copy gets its own 
   await (await started("data", "a")).close();
   cpSync(at("data"), at("old"), { recursive: true });
   await (await started("data", "b", "c")).close();
-  await (await started("old", "d")).close();
+  // With `restoreIfEmpty`, a directory that is only behind would be restored.
+  const writeToOld = async (key: string) => {
+    await using old = await SharedEngine.start(at("old"), {
+      backupTo: at("backups"),
+      logger: keptLines().logger,
+    });
+    await old.client().put(key, "");
+  };
+  await writeToOld("d");
   expect(await restored("x")).toBe("a,d");
   const { out } = await command({}, "snapshot", "list", at("backups"));
   expect(await restored("y", "--cluster", /(\w+) has been replaced/.exec(out)![1]!)).toBe("a,b,c");
 
   cpSync(at("old"), at("staging"), { recursive: true });
   await (await started("staging", "e")).close();
-  await (await started("old", "f")).close();
+  await writeToOld("f");
   await expect(started("z")).rejects.toThrow("more than one store");
 });

@@ -42,7 +42,7 @@ export { Callers } from "./auth/callers.js";
 export { openLoginFile } from "./auth/login-file.js";
 export { restoreFile, restoreSource } from "./backups/restore-directory.js";
 export { restoreForeignState } from "./backups/restore-foreign-state.js";
-export { restoreLatestInto } from "./backups/restore-latest.js";
+export { checkRestorable, restoreLatestInto } from "./backups/restore-latest.js";
 export { counting, type OnRestoreProgress } from "./backups/restore-progress.js";
 export { backupLogger } from "./backups/start-backups.js";
 export { thisHost } from "./bootstrap/own-member.js";

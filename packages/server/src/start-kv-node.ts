@@ -19,6 +19,7 @@ import {
 } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
 import { BackupTap } from "./backups/backup-tap.js";
+import { openCurrentStore } from "./backups/restore-if-behind.js";
 import { restoreIfEmpty } from "./backups/restore-if-empty.js";
 import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./bootstrap/pending-join.js";
@@ -88,17 +89,29 @@ export async function startKvNode(
       const open = targetOpener(backups, { logger: silentLogger, clock: nodeClock });
       await checkBucketName(backups.backupTo, open, () => existsSync(`${path}/${IDENTITY_NAME}`));
     }
-    if (backups?.restoreIfEmpty && !hooks.claim?.needsStore) {
-      const { signal, logger } = hooks;
-      await restoreIfEmpty(directory, settings, backups, { signal, logger: backupLogger(logger) });
-    }
-    const started = await openOrRejoin(directory, effective, hooks);
+    const started = await openOrRestore(directory, effective, hooks);
     void started.node.driver.closed.then(unpin);
     return started;
   } catch (error) {
     unpin();
     throw error;
   }
+}
+
+async function openOrRestore(
+  directory: OwnedDirectory,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<StartedKvNode> {
+  const [{ backups }, { claim, signal }] = [settings, hooks];
+  const open = (holdsBackups: boolean) =>
+    openOrRejoin(directory, settings, { ...hooks, holdsBackups });
+  const isInUse = claim?.needsStore === true;
+  if (!backups?.restoreIfEmpty || (isInUse && !claim.isStarting)) return await open(false);
+  const given = { signal, logger: backupLogger(hooks.logger) };
+  if (!isInUse && (await restoreIfEmpty(directory, settings, backups, given)))
+    return await open(false);
+  return await openCurrentStore({ ...given, directory, settings, backups, isInUse, open });
 }
 
 async function openOrRejoin(
@@ -295,13 +308,11 @@ async function assembleKvNode(
   const backups =
     logTap &&
     !isUnjoined(storedMemberOf(node), settings) &&
-    startBackups(
-      { ...running, logger },
-      backupSettings,
-      logTap,
-      () => placeOf(files.directory, files.fileSystem),
-      realPath,
-    );
+    startBackups({ ...running, logger }, backupSettings, logTap, {
+      place: () => placeOf(files.directory, files.fileSystem),
+      dataDir: realPath,
+      isHeld: hooks.holdsBackups === true,
+    });
   return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }
 

@@ -153,7 +153,7 @@ export function chosenLine(catalog: Catalog, succession: Succession, choice: Cho
   const ofAll = succession.current.filter(({ id }) => selected.has(id));
   const current = ofAll.length > 0 ? ofAll : new Succession(selected).current;
   if (current.length === 0)
-    refuse(`${shown} has no backup of cluster ${cluster}; check the location`);
+    refuse(`${shown} has no backup of the store ${cluster}; check the location`);
   if (current.every((line) => storeChanges(line, nowMs).size === 0)) {
     return current.length === 1
       ? current[0]!
@@ -163,7 +163,7 @@ export function chosenLine(catalog: Catalog, succession: Succession, choice: Cho
     ...new Map(backups.map(({ author, name }) => [author, name])).values(),
   ]);
   return refuse(
-    `${shown} ${several} with the same cluster id; see "d-engine snapshot list", and append the name of a ` +
+    `${shown} ${several} with the same id; see "d-engine snapshot list", and append the name of a ` +
       "backup to the location. That restores the backup without the writes after it. The newest " +
       `of each node: ${newest.sort().slice(-shownMax).join(", ")}`,
   );
@@ -181,8 +181,9 @@ export function forkText(
     .slice(-shownMax)
     .map((line) => choiceText(line, succession, catalog));
   return (
-    `${shown} ${several}; choose with ${choices.join(", or ")}. To record the choice for ` +
-    `restoreIfEmpty, add that option to "d-engine snapshot choose ${shellWord(shown)}"`
+    `${shown} ${several}; choose with ${choices.join(", or ")}. "d-engine snapshot list" shows ` +
+    "where each of them ran. To record the choice for restoreIfEmpty, add its option to " +
+    `"d-engine snapshot choose ${shellWord(shown)}"`
   );
 }
 

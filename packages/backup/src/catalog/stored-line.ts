@@ -72,6 +72,13 @@ export class StoredLine {
     return compareProgress(this.written, this.birth) > 0;
   }
 
+  /** The oldest backup or piece that has all writes. It has about the time of the last one. */
+  get lastWrite(): StoredBackup | StoredPiece | undefined {
+    return [...this.pieces, ...this.backups]
+      .filter((one) => compareProgress(one, this.written) >= 0)
+      .sort((a, b) => a.atMs - b.atMs)[0];
+  }
+
   /** The revision from which to count the line's writes. The jump of a restore does not count. */
   get firstRevision(): number {
     const first = this.backups[0]?.revision ?? 0;

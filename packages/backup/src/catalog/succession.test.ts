@@ -42,15 +42,13 @@ describe("the latest of the backups that have no origin", () => {
     await expect(latestOf("a:1 b:1000000001 a:2")).rejects.toThrow(
       /choose with --cluster a .*revision 2\), or --cluster b .*revision 1000000001\)\. To/,
     );
-    await expect(latestOf("a:900 b:7 a:2")).rejects.toThrow(
-      /same cluster id; see .* append the name/,
-    );
+    await expect(latestOf("a:900 b:7 a:2")).rejects.toThrow(/same id; see .* append the name/);
   });
 
   it("can be chosen by cluster, and an unknown cluster is not an empty target", async () => {
     expect(await latestOf("ab:1 ab:2 cd:7", "a")).toBe("ab:2");
     const error = await latestOf("ab:1", "x").catch((thrown) => thrown);
-    expect(error.message).toContain("there has no backup of cluster x");
+    expect(error.message).toContain("there has no backup of the store x");
     expect(error).not.toBeInstanceOf(NoBackupError);
   });
 });

@@ -1,10 +1,12 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { declareCall, isOptions, isText } from "@d-engine/client/internal";
+import { Readable } from "node:stream";
+import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { encodeSnapshotRecords } from "@d-engine/codec";
-import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { BackupKey } from "./backup-key.js";
+import { EngineError, problemOf, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { BackupKey, type BackupSecrets } from "./backup-key.js";
+import { decompressedIfNeeded, startsCompressed } from "./compression.js";
 import { corrupt } from "./corrupt.js";
 import { decrypted, startsEncrypted } from "./encryption.js";
 import type { SnapshotPieces } from "./read-snapshot.js";
@@ -29,15 +31,20 @@ export interface BackupSource {
 /** Options for reading a backup. */
 export interface ReadBackupOptions {
   /**
-   * The `backupKey` that a scheduled backup was encrypted with. It is never read from the
-   * environment, and is ignored if the backup is not encrypted.
+   * The `backupKey` that a scheduled backup was encrypted with, or a list that includes it. It is
+   * never read from the environment, and is ignored if the backup is not encrypted.
    */
-  readonly backupKey?: string | undefined;
+  readonly backupKey?: BackupSecrets | undefined;
 }
+
+/** Checks the option `backupKey` of a call. */
+export const isSecrets = checkOf("a string, or a list of strings", (value) => {
+  return problemOf({ kind: "text", allowsList: true }, value) === undefined;
+});
 
 const checkVerifyBackup = declareCall("verifyBackup", {
   path: isText,
-  options: isOptions<ReadBackupOptions>({ backupKey: isText }),
+  options: isOptions<ReadBackupOptions>({ backupKey: isSecrets }),
 });
 
 /*
@@ -79,6 +86,9 @@ export async function verifyPlainBackup(
   path: string,
   onBytes?: (done: number, total: number) => void,
 ): Promise<BackupFile> {
+  if (startsCompressed(await startOf(path))) {
+    return await verifySource({ name: path, read: () => fileOf(path) });
+  }
   const { bytes, digest } = await readSeal(path);
   const hash = createHash("sha256");
   let done = 0;
@@ -99,7 +109,24 @@ export async function verifyPlainBackup(
 
 /** Streams the snapshot in a verified backup. `bytes` comes from `verifyBackup`. */
 export function backupPieces(path: string, bytes: number): AsyncIterable<Uint8Array> {
-  return createReadStream(path, { end: bytes - 1, highWaterMark: pieceBytes });
+  return Readable.from(firstBytes(path, bytes), { objectMode: false });
+}
+
+async function* firstBytes(path: string, bytes: number): AsyncGenerator<Uint8Array> {
+  let left = bytes;
+  for await (const piece of decompressedIfNeeded(fileOf(path), path)) {
+    yield piece.subarray(0, left);
+    left -= piece.length;
+    if (left <= 0) return;
+  }
+}
+
+function fileOf(path: string): AsyncIterable<Uint8Array> {
+  return createReadStream(path, { highWaterMark: pieceBytes });
+}
+
+async function startOf(path: string): Promise<Buffer> {
+  return (await withFile(path, (file) => file.read(Buffer.alloc(8), 0, 8, 0))).buffer;
 }
 
 const pieceBytes = 256 * 1024;
@@ -116,7 +143,7 @@ export async function* withoutSeal(
 ): AsyncGenerator<Uint8Array, string | undefined> {
   const hash = createHash("sha256");
   let held: Uint8Array = Buffer.alloc(0);
-  for await (const piece of pieces) {
+  for await (const piece of decompressedIfNeeded(pieces, name)) {
     // Only a short piece is copied: a copy of each would double the garbage of a large backup.
     const isLong = piece.length >= seal.length;
     const known = isLong ? piece : Buffer.concat([held, piece]);
@@ -175,12 +202,11 @@ const unsealed = "does not end with a checksum: it is truncated or not a backup"
 /** Returns a source that decrypts the file, or `undefined` if it is not encrypted. */
 export async function encryptedSource(
   path: string,
-  secret = "",
+  secrets?: BackupSecrets,
 ): Promise<BackupSource | undefined> {
-  const { buffer } = await withFile(path, (file) => file.read(Buffer.alloc(8), 0, 8, 0));
-  if (!startsEncrypted(buffer)) return undefined;
-  const key = new BackupKey(secret);
-  const read = () => decrypted(createReadStream(path, { highWaterMark: pieceBytes }), key, path);
+  if (!startsEncrypted(await startOf(path))) return undefined;
+  const key = new BackupKey(secrets);
+  const read = () => decrypted(fileOf(path), key, path);
   return { name: path, isEncrypted: true, read };
 }
 

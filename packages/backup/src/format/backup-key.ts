@@ -1,4 +1,5 @@
 import { randomBytes, scrypt } from "node:crypto";
+import { invariant } from "@d-engine/core";
 
 /** The result of scrypt for one salt. */
 export interface DerivedKey {
@@ -12,9 +13,58 @@ const [saltBytes, masterBytes, checkBytes] = [16, 32, 16];
 /** Needs 16 MiB. More passes make up for the modest memory. */
 const scryptCost = { N: 2 ** 14, r: 8, p: 5 };
 
-/** A `backupKey`, or the lack of one. It remembers the last salt, because scrypt is slow. */
+/** The value of `backupKey`. An empty or missing secret stands for no encryption. */
+export type BackupSecrets = string | readonly (string | undefined)[];
+
+function secretsOf(given: BackupSecrets = ""): string[] {
+  return typeof given === "string" ? [given] : Array.from(given, (secret) => secret ?? "");
+}
+
+/** A `backupKey`, or the lack of one. The first secret encrypts, and all of them decrypt. */
 export class BackupKey {
+  /** Whether new objects are encrypted. */
   readonly isSet: boolean;
+  /** Whether a restore may use a backup that is not encrypted. */
+  readonly acceptsPlain: boolean;
+  /** The key with only the first secret. A series that it cannot read must not be continued. */
+  readonly first: BackupKey;
+  readonly #secrets: readonly Secret[];
+
+  constructor(given?: BackupSecrets) {
+    const secrets = secretsOf(given);
+    this.first = secrets.length > 1 ? new BackupKey(secrets[0]) : this;
+    this.isSet = Boolean(secrets[0]);
+    const own = this.first === this ? secrets : secrets.slice(1);
+    this.#secrets = [
+      ...(this.first === this ? [] : this.first.#secrets),
+      ...own.filter((secret) => secret !== "").map((secret) => new Secret(secret)),
+    ];
+    this.acceptsPlain = secrets.length === 0 || secrets.includes("");
+  }
+
+  get canDecrypt(): boolean {
+    return this.#secrets.length > 0;
+  }
+
+  forWriting(): Promise<DerivedKey> {
+    invariant(this.isSet, "there is no secret to encrypt with");
+    return this.#secrets[0]!.forWriting();
+  }
+
+  /** Resolves to the master key, or to `undefined` if no secret matches `check`. */
+  async forReading(salt: Buffer, check: Buffer, isOld = false): Promise<Buffer | undefined> {
+    for (const secret of this.#secrets) {
+      const master = await (isOld
+        ? secret.forOldBackup(salt, check)
+        : secret.forReading(salt, check));
+      if (master !== undefined) return master;
+    }
+    return undefined;
+  }
+}
+
+/** Remembers the last salt, because scrypt is slow. */
+class Secret {
   readonly #given: string;
   /** A secret that comes from a file often ends with a newline, which is not part of it. */
   readonly #secret: string;
@@ -22,9 +72,7 @@ export class BackupKey {
   /** The newest key that an object in the target has confirmed, or that was made for writing. */
   #shared: Promise<DerivedKey> | undefined;
 
-  /** `secret` is empty if there is no key. */
   constructor(secret: string) {
-    this.isSet = secret !== "";
     this.#given = secret;
     this.#secret = secret.replace(/[\r\n]+$/, "");
   }
@@ -37,7 +85,6 @@ export class BackupKey {
 
   /** Resolves to the master key, or to `undefined` if the secret does not match `check`. */
   async forReading(salt: Buffer, check: Buffer): Promise<Buffer | undefined> {
-    if (!this.isSet) return undefined;
     const derived = this.#derive(salt);
     const found = await derived;
     if (!found.check.equals(check)) return undefined;
@@ -48,7 +95,7 @@ export class BackupKey {
   /** Like `forReading`, for version 0.3.0, which took a final newline for part of the secret. */
   async forOldBackup(salt: Buffer, check: Buffer): Promise<Buffer | undefined> {
     const master = await this.forReading(salt, check);
-    if (master !== undefined || !this.isSet) return master;
+    if (master !== undefined) return master;
     const secrets = new Set([this.#given, `${this.#secret}\n`, `${this.#secret}\r\n`]);
     secrets.delete(this.#secret);
     for (const secret of secrets) {

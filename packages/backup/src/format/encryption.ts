@@ -19,15 +19,14 @@
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from "node:crypto";
 import { EngineError } from "@d-engine/core";
-import { BackupKey } from "./backup-key.js";
+import type { BackupKey } from "./backup-key.js";
+import { byStart, chained, type Pieces } from "./by-start.js";
 import { corrupt } from "./corrupt.js";
 import { inBlocks } from "./in-blocks.js";
 
 const [oldMagic, magic] = ["dengenc1", "dengenc2"];
 const [saltEnd, checkEnd, randomEnd, nameEnd, hashBytes] = [24, 40, 56, 72, 8];
 const [plainBytes, tagBytes] = [64 * 1024, 16];
-
-type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Whether a file that starts with these bytes is an encrypted backup. */
 export function startsEncrypted(start: Buffer): boolean {
@@ -99,37 +98,12 @@ function damaged(shown: string, chunk: number): never {
 /** Like `decrypted`, but passes a stream that is not encrypted through unchanged. */
 export function decryptedIfNeeded(
   pieces: Pieces,
-  secret: string,
+  key: BackupKey,
   shown: string,
 ): AsyncGenerator<Uint8Array> {
   return byStart(pieces, (start, all) =>
-    startsEncrypted(start) ? decrypted(all, new BackupKey(secret), shown) : all,
+    startsEncrypted(start) ? decrypted(all, key, shown) : all,
   );
-}
-
-/** Yields what `convert` makes of a stream, given its first eight bytes. */
-async function* byStart(
-  pieces: Pieces,
-  convert: (start: Buffer, all: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  const rest = chained(pieces);
-  try {
-    const first: Uint8Array[] = [];
-    for (let bytes = 0; bytes < magic.length; ) {
-      const { done, value } = await rest.next();
-      if (done) break;
-      bytes += value.length;
-      // The source may reuse a piece's buffer for the next piece.
-      first.push(bytes < magic.length ? Buffer.from(value) : value);
-    }
-    yield* convert(Buffer.concat(first, magic.length), chained(first, rest));
-  } finally {
-    await rest.return();
-  }
-}
-
-async function* chained(...streams: Pieces[]): AsyncGenerator<Uint8Array, void> {
-  for (const stream of streams) yield* stream;
 }
 
 async function keyOf(
@@ -144,13 +118,13 @@ async function keyOf(
   }
   const isOld = head.length === checkEnd;
   const [salt, check] = [head.subarray(magic.length, saltEnd), head.subarray(saltEnd, checkEnd)];
-  const master = await (isOld ? key.forOldBackup(salt, check) : key.forReading(salt, check));
+  const master = await key.forReading(salt, check, isOld);
   if (master === undefined) {
     throw new EngineError(
       "INVALID_REQUEST",
-      `${shown} is encrypted${key.isSet ? " with a different key" : ""}; ` +
+      `${shown} is encrypted${key.canDecrypt ? " with a different key" : ""}; ` +
         "set D_ENGINE__BACKUP__KEY for a command, or pass backupKey in code, with the key that was " +
-        "in use when it was taken",
+        "in use when it was taken. To change the key, pass both: [newKey, oldKey]",
     );
   }
   if (isOld) return master;

@@ -1,4 +1,4 @@
-import { declareOptions, isOneOf, isText } from "@d-engine/client/internal";
+import { declareOptions, isOneOf } from "@d-engine/client/internal";
 import { decodeConfigurationRecord, SNAPSHOT_FORMAT, type SnapshotMeta } from "@d-engine/codec";
 import {
   assertNever,
@@ -11,9 +11,15 @@ import {
 import { KvSnapshotReader } from "@d-engine/kv";
 import { readSystemRecord } from "@d-engine/node";
 import { readAlarmRecord } from "@d-engine/node/internal";
-import { type ReadBackupOptions, withoutSeal } from "./backup-file.js";
+import { isSecrets, type ReadBackupOptions, withoutSeal } from "./backup-file.js";
+import { BackupKey } from "./backup-key.js";
 import { decryptedIfNeeded } from "./encryption.js";
-import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+import {
+  orCorrupt,
+  readSnapshot,
+  type SnapshotPart,
+  type SnapshotPieces,
+} from "./read-snapshot.js";
 
 /** The result of `inspectSnapshot`. */
 export interface SnapshotSummary {
@@ -69,7 +75,7 @@ export interface InspectSnapshotOptions extends ReadBackupOptions {
 
 const checkInspectSnapshot = declareOptions<InspectSnapshotOptions>("inspectSnapshot", {
   stateMachine: isOneOf("keyValue", "custom"),
-  backupKey: isText,
+  backupKey: isSecrets,
 });
 
 /**
@@ -90,12 +96,22 @@ export async function inspectSnapshot(
   options: InspectSnapshotOptions = {},
 ): Promise<SnapshotSummary> {
   checkInspectSnapshot(options);
-  const findings = new Findings(options.stateMachine ?? "keyValue");
+  const plain = decryptedIfNeeded(pieces, new BackupKey(options.backupKey), "the backup");
+  return await summaryOf(withoutSeal(plain), options.stateMachine ?? "keyValue");
+}
+
+/** Implements `inspectSnapshot`, for a snapshot without a seal. `onPart` sees what is read. */
+export async function summaryOf(
+  pieces: SnapshotPieces,
+  stateMachine: "keyValue" | "custom",
+  onPart?: (part: SnapshotPart) => void,
+): Promise<SnapshotSummary> {
+  const findings = new Findings(stateMachine);
   let head: { readonly meta: SnapshotMeta; readonly bytes: number } | undefined;
-  const plain = decryptedIfNeeded(pieces, options.backupKey ?? "", "the backup");
-  for await (const part of readSnapshot(withoutSeal(plain))) {
+  for await (const part of readSnapshot(pieces)) {
     head = part;
     for (const record of part.records) findings.take(record);
+    onPart?.(part);
   }
   // `readSnapshot` has already thrown if the header was missing.
   const { meta, bytes } = head as NonNullable<typeof head>;

@@ -11,6 +11,9 @@
  *
  * A mark says that the commands since the previous mark were applied by that time, and led to that
  * revision. Every body ends with a mark. Steps are relative, so bodies can simply be joined.
+ *
+ * A mark with a step of 0, and no commands before it, says that the commands up to the next mark
+ * were found in the log at a start. They may be much older than that mark.
  */
 import { crc32 } from "node:zlib";
 import {
@@ -41,6 +44,8 @@ export interface CommandGroup {
   readonly index: number;
   readonly atMs: number;
   readonly revision: number | undefined;
+  /** Whether `atMs` is the time of a restart, and not of the commands. */
+  readonly isLate: boolean;
 }
 
 /**
@@ -81,6 +86,11 @@ export class PieceWriter {
       this.#writer.varint(value);
     }
     this.#index = index;
+  }
+
+  /** Declares that the time of the next mark is that of a restart. Call it before any command. */
+  markLate(): void {
+    this.mark(this.#index, 0, undefined);
   }
 
   finish(): Uint8Array {
@@ -146,7 +156,7 @@ export function groupsOf(
 ): CommandGroup[] {
   const reader = new Reader(body);
   const groups: CommandGroup[] = [];
-  let [index, commands] = [from, [] as LoggedCommand[]];
+  let [index, commands, isLate] = [from, [] as LoggedCommand[], false];
   try {
     while (reader.hasMore()) {
       const step = reader.uint64("step");
@@ -156,8 +166,16 @@ export function groupsOf(
         continue;
       }
       const [atMs, revision] = [reader.uint64("time"), reader.uint64("revision") - 1];
-      groups.push({ commands, index, atMs, revision: revision < 0 ? undefined : revision });
-      commands = [];
+      const isEmpty: boolean = index === (groups.at(-1)?.index ?? from);
+      if (!isEmpty)
+        groups.push({
+          commands,
+          index,
+          atMs,
+          revision: revision < 0 ? undefined : revision,
+          isLate,
+        });
+      [commands, isLate] = [[], isEmpty];
     }
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;

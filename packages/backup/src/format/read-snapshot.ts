@@ -1,5 +1,6 @@
 import { CodecError, SnapshotDecoder, type SnapshotMeta } from "@d-engine/codec";
 import { EngineError, type SnapshotRecord } from "@d-engine/core";
+import { decompressedIfNeeded } from "./compression.js";
 
 /** A snapshot file in pieces of any size, such as `SnapshotFile.pieces` or a file stream. */
 export type SnapshotPieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -21,7 +22,7 @@ export interface SnapshotPart {
  */
 export async function* readSnapshot(pieces: SnapshotPieces): AsyncGenerator<SnapshotPart> {
   const decoder = new SnapshotDecoder();
-  for await (const piece of pieces) {
+  for await (const piece of decompressedIfNeeded(pieces, "the backup")) {
     const records = orCorrupt(() => decoder.push(piece));
     const { meta, bytes } = decoder;
     if (meta !== undefined) yield { meta, records, bytes };

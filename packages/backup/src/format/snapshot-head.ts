@@ -1,20 +1,24 @@
-import type { SnapshotMeta } from "@d-engine/codec";
-import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { decodeConfigurationRecord, type SnapshotMeta } from "@d-engine/codec";
+import { type MembershipConfiguration, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import { KvSnapshotReader } from "@d-engine/kv";
 import { corrupt } from "./corrupt.js";
-import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
 export interface SnapshotHead {
   readonly meta: SnapshotMeta;
   readonly revision: number;
+  readonly configuration: MembershipConfiguration | undefined;
 }
 
 /** Reads only the start of a snapshot of the key-value store, without verifying its checksum. */
 export async function readSnapshotHead(pieces: SnapshotPieces): Promise<SnapshotHead> {
+  let configuration: MembershipConfiguration | undefined;
   for await (const { meta, records } of readSnapshot(pieces)) {
+    const members = records.find(({ key }) => key[0] === SNAPSHOT_NAMESPACE.configuration);
+    if (members) configuration = orCorrupt(() => decodeConfigurationRecord(members.value));
     const first = records.find(({ key }) => key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom);
     const part = first && new KvSnapshotReader().read(first);
-    if (part?.kind === "state") return { meta, revision: part.revision };
+    if (part?.kind === "state") return { meta, revision: part.revision, configuration };
   }
   return corrupt("the backup", "has no key-value store");
 }

@@ -13,6 +13,7 @@ import type { BackupKey } from "../format/backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import { doubtAbout } from "./doubt-about.js";
+import { laterLogins, lateWrites } from "./later-writes.js";
 import { loadRestorable, type Restorable } from "./load-restorable.js";
 
 export interface LatestOptions {
@@ -60,7 +61,8 @@ export async function loadLatest(
     }
     const succession = new Succession(catalog);
     const doubt = doubtAbout(plan.store, { ...options, succession, catalog });
-    if (doubt !== undefined) options.warn(doubt);
+    for (const warning of [doubt, lateWrites(state), laterLogins(catalog, plan.store, state)])
+      if (warning !== undefined) options.warn(warning);
     const { current } = succession;
     const isLatest =
       options.until === undefined &&
@@ -85,7 +87,7 @@ export async function loadLatest(
 }
 
 /** Lists a target, and returns the ways to restore from it, best first. There is at least one. */
-export async function planRestore(options: LatestOptions) {
+async function planRestore(options: LatestOptions) {
   const { target, cluster = "", until, skipDamaged, clock } = options;
   for (let listings = 1; ; listings++) {
     const nowMs = Math.floor(clock.wallMs());
@@ -104,15 +106,15 @@ export async function planRestore(options: LatestOptions) {
 function trusted(plans: RestorePlan[], catalog: Catalog, options: LatestOptions): RestorePlan[] {
   const { key, needsEncrypted, target, warn } = options;
   const { backup } = plans[0]!;
-  if (!key.isSet) return plans;
+  if (key.acceptsPlain && (!key.isSet || backup.isEncrypted)) return plans;
   if (backup.isEncrypted) return plans.filter((plan) => plan.backup.isEncrypted);
   const backups = [...catalog.values()].flatMap((store) => store.backups);
-  if (needsEncrypted || backups.some(({ isEncrypted }) => isEncrypted)) {
+  if (!key.acceptsPlain && (needsEncrypted || backups.some(({ isEncrypted }) => isEncrypted))) {
     throw new EngineError(
       "INVALID_REQUEST",
       `a key is set, but ${target.describe(backup.name)} is not encrypted. If your ` +
-        'application ran without its key, run "d-engine snapshot restore" without ' +
-        "D_ENGINE__BACKUP__KEY. If you do not know where that backup came from, delete it",
+        'application ran without a key, pass backupKey: [key, ""] once, or run "d-engine snapshot ' +
+        'restore" without D_ENGINE__BACKUP__KEY. Otherwise, find out who has written that backup',
     );
   }
   warn("a key is set, but the latest backup is not encrypted");

@@ -21,6 +21,8 @@ export interface Restorable extends Replayed {
   readonly authRevision: number;
   /** The same wherever the same state is loaded. */
   readonly checksum: string;
+  /** The checksum of the full backup alone. */
+  readonly backupChecksum: string;
   /** Streams the state as a snapshot. A restore replaces its members. */
   snapshot(members: MembershipConfiguration): AsyncIterable<Uint8Array>;
 }
@@ -45,11 +47,11 @@ export async function loadRestorable(
     const { atMs, authRevision } = backup;
     const replayed = { atMs, pieces: 0, isComplete: false, store };
     const snapshot = () => unchangedSnapshot(source, checksum);
-    return { ...replayed, revision, authRevision, checksum, snapshot };
+    return { ...replayed, revision, authRevision, checksum, backupChecksum: checksum, snapshot };
   }
-  const hash = createHash("sha256");
+  let backupChecksum = "";
   const sealed = async function* () {
-    hash.update(yield* snapshotOf(source));
+    backupChecksum = yield* snapshotOf(source);
   };
   const { machine, meta, pages } = await loadStore(sealed(), scratch);
   checkRevision(source, backup, machine.revision);
@@ -62,7 +64,8 @@ export async function loadRestorable(
     ...replayed,
     revision,
     authRevision: machine.auth.revision,
-    checksum: hash.update(` ${index}`).digest("hex"),
+    checksum: createHash("sha256").update(`${backupChecksum} ${index}`).digest("hex"),
+    backupChecksum,
     snapshot: (configuration) => snapshotPieces({ ...state, configuration }),
   };
 }

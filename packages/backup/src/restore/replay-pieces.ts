@@ -28,6 +28,8 @@ export interface Replayed {
   isComplete: boolean;
   /** Why the next piece cannot be used. */
   damage?: EngineError;
+  /** Set if the limit has left out writes whose time is unknown. They were made before `atMs`. */
+  late?: Pick<CommandGroup, "atMs" | "revision">;
   /** The store as of the last listing. */
   store: StoredLine;
 }
@@ -105,10 +107,13 @@ async function applyPiece(
     );
   if (piece.from.index > machine.lastApplied)
     throw mismatch(`entry ${piece.from.index} is missing`);
-  for (const { commands, index, atMs, revision } of groups) {
+  for (const { commands, index, atMs, revision, isLate } of groups) {
     if (index <= machine.lastApplied) continue;
     replayed.isComplete = until?.kind === "time" && atMs > until.atMs;
-    if (replayed.isComplete) return;
+    if (replayed.isComplete) {
+      if (isLate && revision !== machine.revision) replayed.late = { atMs, revision };
+      return;
+    }
     for (const logged of commands) {
       if (logged.index <= machine.lastApplied) continue;
       if (pages?.isFull) await pages.relieve();

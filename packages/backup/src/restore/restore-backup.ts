@@ -94,7 +94,8 @@ export async function* restoredPieces(
   transform?.end();
 }
 
-function restoredRecord(
+/** Returns what a restore makes of one record. */
+export function restoredRecord(
   record: SnapshotRecord,
   transform: BackupTransform,
 ): SnapshotRecord | undefined {

@@ -36,20 +36,32 @@ export interface BackupSettings {
   /**
    * How many of the newest full backups to keep, with the writes after them. Extra backups, as after
    * a restore, do not shorten the history below this many intervals. 0 never deletes anything.
+   *
+   * If you do not set this, intervals without a backup count too, so the history ends after 24
+   * intervals. The backups of the last three intervals that have one stay in any case.
    * @defaultValue 24
    */
   readonly backupsKept?: number;
   /**
-   * Besides `backupsKept`, keeps the last backup of each day (UTC) for this many days. Days without
-   * a backup do not count. @defaultValue 7
+   * Besides `backupsKept`, keeps the last backup of each day (UTC) for this many days. If you set
+   * this, days without a backup do not count. @defaultValue 7
    */
   readonly backupDaysKept?: number;
   /**
    * A secret of at least 16 characters that encrypts everything in `backupTo`. A final newline is
    * ignored. You need the same secret to restore. An embedded engine does not read
    * `D_ENGINE__BACKUP__KEY` by itself.
+   *
+   * To change the secret, pass a list. The first secret encrypts, and all of them decrypt. An empty
+   * or undefined one stands for backups that are not encrypted.
+   *
+   * @example
+   * await SharedEngine.start("./data", {
+   *   backupTo: "s3://my-bucket/my-app",
+   *   backupKey: [process.env.NEW_SECRET, process.env.OLD_SECRET],
+   * });
    */
-  readonly backupKey?: string;
+  readonly backupKey?: string | readonly (string | undefined)[];
   /**
    * The URL of an S3-compatible service. The bucket is sent in the path, unless the host name starts
    * with `{bucket}.`.
@@ -72,6 +84,9 @@ export interface BackupSettings {
    * Restores the latest backup in `backupTo` if the data directory is empty. The engine starts empty
    * only if the target can be read and has no backup. Otherwise the start rejects with the cause,
    * such as a wrong key, a damaged piece or competing stores. Not for members of a cluster.
+   *
+   * A directory that is only behind the backups is restored too, and its files are kept aside. One
+   * with a store that the backups do not know makes the start reject with `INVALID_REQUEST`.
    *
    * @defaultValue false
    * @example
@@ -107,6 +122,9 @@ export type ResolvedBackupSettings = Required<BackupSettings> &
   BackupCredentialsOption & {
     /** Whether the user has set `backupIntervalMs`. */
     readonly hasFixedInterval?: boolean;
+    /** Whether the user has set `backupsKept`, or `backupDaysKept`. Such a count ignores age. */
+    readonly hasFixedCount?: boolean;
+    readonly hasFixedDays?: boolean;
   };
 
 export const BACKUP_DEFAULTS: Required<BackupSettings> = Object.freeze({
@@ -129,7 +147,7 @@ export const BACKUP_RULES: SettingRules<Required<BackupSettings>> = {
   backupIntervalMs: integer(1_000, 366 * 86_400_000),
   backupsKept: integer(0, 100_000),
   backupDaysKept: integer(0, 100_000),
-  backupKey: { kind: "text" },
+  backupKey: { kind: "text", allowsList: true },
   backupEndpoint: { kind: "text" },
   backupRegion: { kind: "text" },
   backupSse: { kind: "text" },
@@ -171,7 +189,7 @@ export function backupConflicts(settings: BackupSettings): SettingConflict[] {
       fix: "set both or neither",
     });
   }
-  if (settings.backupKey && settings.backupKey.length < keyLengthMin) {
+  if ([settings.backupKey].flat().some((secret) => secret && secret.length < keyLengthMin)) {
     conflicts.push({
       settings: ["backupKey"],
       problem: `backupKey is shorter than ${keyLengthMin} characters`,

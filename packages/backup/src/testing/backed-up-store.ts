@@ -12,9 +12,11 @@ import {
 import type { StoreOrigin } from "@d-engine/core/internal";
 import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
 import { nodeClock } from "@d-engine/storage";
+import { readCatalog } from "../catalog/stored-line.js";
 import { BackupKey } from "../format/backup-key.js";
 import { loadStore } from "../format/load-backup.js";
 import { snapshotPieces } from "../format/snapshot-pieces.js";
+import { type CheckedLatest, checkLatest } from "../restore/check-latest.js";
 import { type LatestOptions, loadLatest } from "../restore/load-latest.js";
 import { restoreBackup } from "../restore/restore-backup.js";
 import { restoredRevision } from "../restore/restored-revision.js";
@@ -22,6 +24,7 @@ import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-
 import type { BackedUpNode } from "../upload/backed-up-node.js";
 import { BackupScheduler } from "../upload/backup-scheduler.js";
 import { hasWrites } from "../upload/has-writes.js";
+import type { Standing } from "../upload/standing.js";
 import type { AppliedState } from "../upload/write-times.js";
 import { MemoryTarget } from "./memory-target.js";
 
@@ -67,12 +70,13 @@ export class BackedUpStore {
     this.clusterId = identity.clusterId ?? `c${this.place}`;
     this.#log = new Map(identity.log);
     this.#origin = identity.origin;
-    this.#settings = { backupsKept: 2, backupDaysKept: 0, ...settings };
+    const fixed = { hasFixedCount: true, hasFixedDays: true };
+    this.#settings = { backupsKept: 2, backupDaysKept: 0, ...fixed, ...settings };
     this.scheduler = this.start();
   }
 
   /** Replaces the scheduler, as a restart or takeover does. */
-  start(settings: Settings = {}): BackupScheduler {
+  start(settings: Settings = {}, isHeld = false): BackupScheduler {
     const log = (line: string) => void this.lines.push(line);
     void this.scheduler?.finish();
     this.#settings = { ...this.#settings, ...settings };
@@ -83,9 +87,16 @@ export class BackedUpStore {
       clock: { ...nodeClock, ...this.target.clock, wallMs: () => this.#wallMs() },
       logger: { info: log, warn: log, error: log },
       warnAtStop: log,
+      isHeld,
     });
     this.#append({ kind: "noop" });
     return this.scheduler;
+  }
+
+  /** Restarts as with `restoreIfEmpty`, and compares the store with the backups. Uploads nothing. */
+  async standing(settings: Settings = {}): Promise<Standing["kind"]> {
+    const catalog = await readCatalog(this.target.open());
+    return (await this.start(settings, true).standing(catalog, new AbortController().signal)).kind;
   }
 
   /** Wins an election, with the same scheduler. */
@@ -150,16 +161,14 @@ export class BackedUpStore {
     });
   }
 
+  /** Does what `snapshot inspect` does. */
+  check(options: Partial<LatestOptions> = {}): Promise<CheckedLatest> {
+    return checkLatest(this.#latest(options));
+  }
+
   /** Loads what a restore from the target would, without converting it for a new cluster. */
   async load(options: Partial<LatestOptions> = {}) {
-    const { target } = this;
-    const warn = (line: string) => void this.lines.push(line);
-    const key = new BackupKey(this.#settings.backupKey ?? "");
-    const loaded = await loadLatest({
-      target: target.open(),
-      key,
-      ...{ warn, clock: target.clock, ...options },
-    });
+    const loaded = await loadLatest(this.#latest(options));
     const { machine } = await loadStore(loaded.state.snapshot(configuration));
     return { ...loaded, machine, revision: machine.revision };
   }
@@ -180,6 +189,13 @@ export class BackedUpStore {
       machine,
       origin: { ...origin, firstRevision: machine.revision },
     });
+  }
+
+  #latest(options: Partial<LatestOptions>): LatestOptions {
+    const { target } = this;
+    const warn = (line: string) => void this.lines.push(line);
+    const key = new BackupKey(this.#settings.backupKey);
+    return { target: target.open(), key, warn, clock: target.clock, ...options };
   }
 
   #append(payload: Entry["payload"]): void {
@@ -217,6 +233,9 @@ export class BackedUpStore {
       opening: () => current.opening,
       hasWrites: (after, upTo) => hasWrites(machine, after, upTo),
       isDamaged: () => this.isDamaged,
+      bytes: () => machine.bytes,
+      recoveredIndex: machine.lastApplied,
+      location: { machine: "host", directory: `/data/${this.place}` },
       leads: () => this.leads,
       isAlone: () => this.isAlone,
       catchUp: async () => this.#progress(),
@@ -224,7 +243,7 @@ export class BackedUpStore {
         if (this.onSnapshot) await this.onSnapshot();
         const { lastApplied: index, revision } = machine;
         const [pieces, createdAtMs] = [sealedBackup(this.#frozen(), undefined), this.#wallMs()];
-        return use({ pieces, bytes: machine.bytes, index, revision, createdAtMs });
+        return use({ pieces, index, revision, createdAtMs });
       },
       lastApplied: () => machine.lastApplied,
       readLog: async (from, to) => {

@@ -33,6 +33,12 @@ export class MemoryTarget {
     return this.objects("backup").map(({ revision }) => revision);
   }
 
+  /** Flips a bit in the middle of an object. A second call undoes that. */
+  flipBit(name: string): void {
+    const bytes = this.files.get(name)!;
+    bytes[bytes.length >> 1]! ^= 1;
+  }
+
   open(signal = new AbortController().signal): BackupTarget {
     const call = (name: string, shown = name): void => {
       signal.throwIfAborted();

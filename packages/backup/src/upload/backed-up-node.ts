@@ -1,5 +1,6 @@
 import type { Entry } from "@d-engine/core";
 import type { StoreOrigin } from "@d-engine/core/internal";
+import type { StoreLocation } from "../catalog/store-location.js";
 import type { Progress } from "../format/backup-name.js";
 import type { AppliedState } from "./write-times.js";
 
@@ -11,6 +12,8 @@ export interface BackedUpNode {
   readonly origin: StoreOrigin | undefined;
   /** Resolves to eight hex digits that differ in a copy of the directory, but not after a rename. */
   place(): Promise<string>;
+  /** Where the store runs, for an operator. */
+  readonly location: StoreLocation;
   /** Returns the authors of all current members. */
   authors(): readonly string[];
   /** Whether the node is the leader and ready to serve. */
@@ -28,6 +31,10 @@ export interface BackedUpNode {
   hasWrites(after: number, upTo: number): boolean;
   /** Whether the store has a damaged page, so that no full backup can be taken. */
   isDamaged(): boolean;
+  /** Returns a low estimate of the size of a snapshot, which leaves out the history. */
+  bytes(): number;
+  /** The last entry that was in the log when the node started. The times up to it are unknown. */
+  readonly recoveredIndex: number;
   /** Takes a snapshot and calls `use` with it. */
   withSnapshot<T>(signal: AbortSignal, use: (snapshot: TakenSnapshot) => Promise<T>): Promise<T>;
   /** Returns the index of the last applied entry. */
@@ -41,8 +48,6 @@ export interface BackedUpNode {
 export interface TakenSnapshot {
   /** The snapshot, sealed as a backup. */
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** A low estimate of its size, which leaves out the history. */
-  readonly bytes: number;
   readonly index: number;
   readonly revision: number;
   readonly createdAtMs: number;

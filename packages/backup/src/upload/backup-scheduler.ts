@@ -1,11 +1,13 @@
 import type { BackupReport } from "@d-engine/client";
 import { type Clock, EngineError, type Logger, sleep } from "@d-engine/core";
+import type { Catalog } from "../catalog/stored-line.js";
 import { BackupKey } from "../format/backup-key.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
 import { BackupTenure, type BackupTenureSetup } from "./backup-tenure.js";
 import { FollowerCheck } from "./follower-check.js";
+import { type Standing, standingOf } from "./standing.js";
 import { type AppliedState, WriteTimes } from "./write-times.js";
 
 export interface BackupSchedulerSetup {
@@ -16,6 +18,8 @@ export interface BackupSchedulerSetup {
   readonly logger: Logger;
   /** Reports writes that a stop has left behind. */
   readonly warnAtStop: (message: string) => void;
+  /** Uploads nothing before `release`, because the store may turn out to be outdated. */
+  readonly isHeld?: boolean;
 }
 
 /** A full backup that takes longer is left to the next leader, host or start, if pieces can wait. */
@@ -45,13 +49,14 @@ export class BackupScheduler {
   #tenure: BackupTenure | undefined;
   #followerCheck: FollowerCheck | undefined;
   /** From `closing` on, the tenure outlasts the leadership, so that it can upload the last writes. */
-  #state: "running" | "closing" | "closed" = "running";
+  #state: "held" | "running" | "closing" | "closed";
   /** Whether the target has failed, or has been too slow, since the close began. */
   #hasGivenUp = false;
 
   constructor(setup: BackupSchedulerSetup) {
     const { counters } = this;
     this.#setup = setup;
+    this.#state = setup.isHeld ? "held" : "running";
     this.#times = new WriteTimes(setup.clock);
     const key = new BackupKey(setup.settings.backupKey);
     const openTarget = (signal: AbortSignal) =>
@@ -60,6 +65,17 @@ export class BackupScheduler {
         counters,
       );
     this.#tenureSetup = { ...setup, key, times: this.#times, openTarget, counters };
+  }
+
+  /** Compares the store with a listing of the target. Call it while the scheduler is held. */
+  async standing(catalog: Catalog, signal: AbortSignal): Promise<Standing> {
+    const { node, key, openTarget } = this.#tenureSetup;
+    await node.catchUp(signal);
+    return await standingOf({ node, catalog, key, target: openTarget(signal) });
+  }
+
+  release(): void {
+    if (this.#state === "held") this.#state = "running";
   }
 
   report(): BackupReport {
@@ -175,7 +191,7 @@ export class BackupScheduler {
   }
 
   #leading(): BackupTenure | undefined {
-    if (this.#state === "closed") return undefined;
+    if (this.#state === "held" || this.#state === "closed") return undefined;
     if (this.#state === "closing") return this.#tenure;
     if (this.#setup.node.leads()) {
       this.#tenure ??= new BackupTenure(this.#tenureSetup);

@@ -1,6 +1,5 @@
 import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
 import { StoredLine } from "../catalog/stored-line.js";
-import { verifySource } from "../format/backup-file.js";
 import type { BackupKey } from "../format/backup-key.js";
 import {
   compareProgress,
@@ -9,10 +8,12 @@ import {
   type Stored,
   type StoredBackup,
 } from "../format/backup-name.js";
+import { compressed } from "../format/compression.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import { backupSource, writeObject } from "../targets/backup-source.js";
+import { writeObject } from "../targets/backup-source.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
+import type { BackupChecks } from "./backup-checks.js";
 import type { ChainEnd, ContinuousBackup } from "./continuous-backup.js";
 import type { Listing, Listings } from "./listings.js";
 import type { OwnLine } from "./own-line.js";
@@ -27,6 +28,7 @@ export interface BackupSeriesSetup {
   readonly key: BackupKey;
   /** Absent if continuous backup is off. */
   readonly continuous: ContinuousBackup | undefined;
+  readonly checks: BackupChecks;
   readonly line: OwnLine;
   readonly listings: Listings;
   readonly clock: Pick<Clock, "wallMs">;
@@ -74,8 +76,6 @@ export class BackupSeries {
   savesEmptyStore = false;
   newestRevision = 0;
   readonly #setup: BackupSeriesSetup;
-  /** The last backup that this process has read back successfully. */
-  #verified: string | undefined;
   /** The last new backup, until it is known to be good or bad. */
   #unverified: NewBackup | undefined;
   #currentAtMs: number | undefined;
@@ -92,9 +92,10 @@ export class BackupSeries {
 
   /** Takes a backup, unless the newest one is recent or the store has not changed since. */
   async update(target: BackupTarget, signal: AbortSignal): Promise<void> {
-    const { settings, continuous, counters } = this.#setup;
+    const { settings, continuous, checks, counters } = this.#setup;
     const listed = await this.#list(target, signal);
     if (continuous?.base !== undefined) this.#setup.onResumed();
+    await checks.checkPieces(target, signal);
     const { state, nowMs } = listed;
     const newest = listed.store.backups.filter(this.#ownedIn(listed)).at(-1);
     this.newestRevision = newest?.revision ?? 0;
@@ -129,7 +130,7 @@ export class BackupSeries {
     counters.unchanged++;
     this.isOwed = false;
     this.#currentAtMs = nowMs;
-    if (newest.name === this.#verified) await this.#expire(target, listed, signal);
+    if (checks.hasVerified(newest)) await this.#expire(target, listed, signal);
   }
 
   /** Merges small pieces. Deleting the merged ones comes last, so the series is always whole. */
@@ -176,21 +177,21 @@ export class BackupSeries {
 
   /** By default, a large store is saved again only once its pieces have half its size. */
   #mayPostpone(newest: StoredBackup, nowMs: number): boolean {
-    const { settings, continuous } = this.#setup;
+    const { node, settings, continuous } = this.#setup;
     if (this.isOwed || settings.hasFixedInterval || continuous?.base?.name !== newest.name) {
       return false;
     }
     const isRecent = Math.abs(nowMs - newest.atMs) + settings.backupIntervalMs <= postponedMsMax;
-    return isRecent && newest.bytes > Math.max(smallBackupBytes, 2 * continuous.bytesSinceBase);
+    const bytes = Math.max(newest.bytes, node.bytes());
+    return isRecent && bytes > Math.max(smallBackupBytes, 2 * continuous.bytesSinceBase);
   }
 
   /** Whether `backup` can be restored with the current key. */
   async #isReadable(target: BackupTarget, backup: StoredBackup): Promise<boolean> {
-    const { key, logger } = this.#setup;
+    const { key, checks, logger } = this.#setup;
     if (backup.isEncrypted !== key.isSet) return false;
     try {
-      // Its author may have been killed before it had verified it.
-      if (backup.name !== this.#verified) await this.#verify(target, backup);
+      await checks.checkBackup(target, backup);
       return true;
     } catch (error) {
       if (isEngineError(error, "CLOSED")) throw error;
@@ -213,14 +214,15 @@ export class BackupSeries {
     );
     const added: Stored[] = [];
     const made = await node.withSnapshot(signal, async (snapshot) => {
-      const { index, revision, bytes, createdAtMs } = snapshot;
+      const { index, revision, createdAtMs } = snapshot;
+      const bytes = node.bytes();
       const facts = { ...listed.state, line: store.id, author, revision, isEncrypted: key.isSet };
       const atMs = Math.max(listed.nowMs, createdAtMs);
       const backup = named({ ...facts, atMs }, { kind: "backup" }, bytes);
       const begun = { backup, index, before, beganAtMs: listed.nowMs };
       added.push(...(await line.announce(target, store, backup)), backup);
       this.#unverified = begun;
-      await writeObject(target, backup, key, snapshot.pieces, bytes);
+      await writeObject(target, backup, key, compressed(snapshot.pieces), bytes);
       return begun;
     });
     await this.#confirm(target, made, { ...including(listed, added), state: made.backup }, signal);
@@ -264,9 +266,9 @@ export class BackupSeries {
 
   /** Resolves to an error if the target has the backup, but refuses to send it. */
   async #readBack(target: BackupTarget, backup: StoredBackup, signal: AbortSignal) {
-    const { logger, continuous } = this.#setup;
+    const { logger, continuous, checks } = this.#setup;
     try {
-      const bytes = await this.#verify(target, backup);
+      const bytes = await checks.verify(target, backup);
       logger.info(`backup saved and verified: ${target.describe(backup.name)}, ${bytes} bytes`);
       this.#unverified = undefined;
       return undefined;
@@ -283,12 +285,6 @@ export class BackupSeries {
       if (!entries.some(({ name }) => name === backup.name)) throw error;
       return error as Error;
     }
-  }
-
-  async #verify(target: BackupTarget, backup: StoredBackup): Promise<number> {
-    const { bytes } = await verifySource(backupSource(target, backup, this.#setup.key));
-    this.#verified = backup.name;
-    return bytes;
   }
 
   /** Applies retention. The newest backup has been verified. */

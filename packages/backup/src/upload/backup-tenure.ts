@@ -4,6 +4,7 @@ import type { BackupKey } from "../format/backup-key.js";
 import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
 import type { BackupTarget } from "../targets/backup-target.js";
 import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
+import { BackupChecks } from "./backup-checks.js";
 import { BackupSeries, UnverifiedError } from "./backup-series.js";
 import { ContinuousBackup } from "./continuous-backup.js";
 import { Listings } from "./listings.js";
@@ -41,6 +42,7 @@ export class BackupTenure {
   readonly watch = new SingleFlight(() => this.#checkTarget());
   readonly #line: OwnLine;
   readonly #listings: Listings;
+  readonly #checks: BackupChecks;
   readonly #setup: BackupTenureSetup;
   readonly #series: BackupSeries;
   readonly #ended = new AbortController();
@@ -70,8 +72,10 @@ export class BackupTenure {
     const onResumed = () => {
       for (const resume of this.#awaitingBase) resume();
     };
+    this.#checks = new BackupChecks({ ...setup, continuous });
     this.#series = new BackupSeries({
       ...setup,
+      checks: this.#checks,
       onResumed,
       continuous,
       line,
@@ -90,7 +94,9 @@ export class BackupTenure {
       currentAtMs: hasPieces
         ? Math.floor(this.#setup.clock.wallMs() - lagMs)
         : this.#series.currentAtMs,
-      failure: (this.uploads?.failure ?? this.#failure ?? this.#watchFailure)?.message,
+      failure:
+        (this.uploads?.failure ?? this.#failure ?? this.#watchFailure)?.message ??
+        this.#checks.failure,
       isOverdue: this.#isOverdue,
       ...(lagMs !== undefined && { lagMs }),
       ...(conflict && { conflict }),

@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { restorableSpans } from "../catalog/restorable-spans.js";
 import { readCatalog } from "../catalog/stored-line.js";
 import { BackedUpStore } from "../testing/backed-up-store.js";
@@ -290,9 +290,15 @@ describe("continuous backup", () => {
       const store = new BackedUpStore(settings);
       store.put("large", Buffer.alloc(17 << 20));
       await store.backUp();
+      // Compression runs on the thread pool.
+      const { counters } = store.scheduler;
+      const checked = (times) =>
+        vi.waitFor(() => expect(counters.saved + counters.unchanged).toBe(times), 10_000);
       await store.after(hour, 1);
+      await checked(2);
       expect(store.target.revisions).toEqual(backups);
       await store.after(23 * hour);
+      await checked(3);
       expect(store.target.revisions).toEqual([1, 2]);
     },
   );

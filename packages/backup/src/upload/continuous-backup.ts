@@ -137,11 +137,14 @@ export class ContinuousBackup {
       if ((await positionAt(node, end.index))?.tag !== end.tag) continue;
       try {
         // Only a download shows that the key is still the same.
-        if (key.isSet) await readPiece(target, start, key);
+        if (key.isSet) await readPiece(target, start, key.first);
         return this.#adopt(chain);
       } catch (error) {
         if (!isEngineError(error) || error.code === "CLOSED") throw error;
-        logger.warn(`taking a new backup, because ${error.message}`);
+        const isChanged = key.first !== key && error.message.includes(" is encrypted");
+        logger.warn(
+          `taking a new backup, because ${isChanged ? "backupKey has changed" : error.message}`,
+        );
       }
     }
     const isFirstListing = this.#neededFrom === 0;

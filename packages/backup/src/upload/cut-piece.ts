@@ -25,15 +25,26 @@ export interface CutPiece {
  * Resolves to `undefined` if the log no longer has these entries.
  */
 export async function cutPiece(
-  node: Pick<BackedUpNode, "readLog" | "logBytesAfter">,
+  node: Pick<BackedUpNode, "readLog" | "logBytesAfter" | "recoveredIndex" | "opening">,
   after: number,
-  marks: readonly WriteMark[],
+  given: readonly WriteMark[],
   signal: AbortSignal,
 ): Promise<CutPiece | undefined> {
   const writer = new PieceWriter(
     after,
     Math.min(node.logBytesAfter(after), PIECE_BYTES_MAX) + slackBytes,
   );
+  // The entries that a start has replayed get a single mark, whose time is that of the start.
+  const replayed = given.filter((mark, at) => {
+    const isAfterStart = (given[at - 1]?.index ?? after) >= node.recoveredIndex;
+    // The last of those entries may have been applied together with the first of the new term.
+    return (
+      !isAfterStart &&
+      (mark.index <= node.recoveredIndex || mark.revision <= node.opening().revision)
+    );
+  }).length;
+  const marks = given.slice(Math.max(0, replayed - 1));
+  if (replayed > 0) writer.markLate();
   const end = marks.at(-1)!.index + 1;
   let next = 0;
   for (let from = after + 1; ; ) {

@@ -2,8 +2,10 @@ import type { BackupReport } from "@d-engine/client";
 import { type Clock, EngineError, invariant, type Logger } from "@d-engine/core";
 import { choiceText, endOf, forkText, selectorOf } from "../catalog/choose-backup.js";
 import { linkTo, writeRecord } from "../catalog/line-records.js";
+import { writeHome } from "../catalog/store-location.js";
 import { type Catalog, StoredLine } from "../catalog/stored-line.js";
 import { Succession } from "../catalog/succession.js";
+import type { BackupKey } from "../format/backup-key.js";
 import {
   type Ending,
   named,
@@ -20,6 +22,7 @@ import { ALIVE_MS, policyOf } from "./retention.js";
 export interface OwnLineSetup {
   readonly node: BackedUpNode;
   readonly settings: ResolvedBackupSettings;
+  readonly key: BackupKey;
   readonly clock: Pick<Clock, "wallMs">;
   readonly logger: Logger;
 }
@@ -68,7 +71,7 @@ export class OwnLine {
     store: StoredLine,
     backup?: StoredBackup,
   ): Promise<Stored[]> {
-    const { node, settings } = this.#setup;
+    const { node, settings, key } = this.#setup;
     const { id, links, origin, birth } = this.#line!;
     const endings: Ending[] = links.map((link) => ({ kind: "link", ...link }));
     // Version 0.4.0 knows no links, and may have to restore after a rollback.
@@ -84,7 +87,10 @@ export class OwnLine {
     const atMs = Math.max((backup ?? facts).atMs - 1, (home?.atMs ?? 0) + 1);
     const records = endings.map((ending) => named({ ...facts, atMs }, ending));
     if (backup !== undefined) records.push(...this.#quietOf(backup, store, birth));
-    for (const record of records) await writeRecord(target, record);
+    for (const record of records) {
+      if (record.kind === "home") await writeHome(target, record, key, node.location);
+      else await writeRecord(target, record);
+    }
     this.#line = { id, birth, links: [] };
     return records;
   }

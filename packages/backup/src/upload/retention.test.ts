@@ -26,6 +26,49 @@ describe("retention", () => {
     },
   );
 
+  describe("by default", () => {
+    const defaults = {
+      backupsKept: 24,
+      backupDaysKept: 7,
+      hasFixedCount: false,
+      hasFixedDays: false,
+    };
+
+    it.each([
+      { settings: defaults, kept: 7 },
+      { settings: { ...defaults, hasFixedDays: true, backupDaysKept: 10 }, kept: 10 },
+      { settings: { ...defaults, hasFixedCount: true }, kept: 24 },
+    ])("keeps $kept backups of a store that writes once a day", async ({ settings, kept }) => {
+      const store = await wrote(new BackedUpStore(settings));
+      for (let count = 0; count < 30; count++) await store.after(day, 1);
+      expect(store.target.revisions).toHaveLength(kept);
+    });
+
+    it("can restore the whole last day, even if its first backup is older", async () => {
+      const store = await wrote(new BackedUpStore({ ...defaults, backupDaysKept: 0 }));
+      await store.after(hour, 1);
+      store.target.nowMs += 2 * day;
+      const atMs = store.target.nowMs;
+      for (let count = 0; count < 10; count++) await store.after(hour, 1);
+      expect((await store.load({ until: { kind: "time", atMs } })).revision).toBe(2);
+      expect(store.target.revisions[0]).toBe(2);
+    });
+
+    it("keeps three backups when the clock jumps a year ahead", async () => {
+      const store = await wrote(new BackedUpStore(defaults));
+      for (let count = 0; count < 10; count++) await store.after(hour, 1);
+      await store.after(365 * day, 1);
+      expect(store.target.revisions).toEqual([10, 11, 12]);
+    });
+
+    it("lets old backups of an idle store expire", async () => {
+      const store = await wrote(new BackedUpStore(defaults));
+      for (let count = 0; count < 10; count++) await store.after(hour, 1);
+      await store.after(8 * day);
+      expect(store.target.revisions).toEqual([9, 10, 11]);
+    });
+  });
+
   it("is pointed out by a restore to a time whose writes have expired", async () => {
     const first = await wrote(
       await wrote(new BackedUpStore({ backupsKept: 1, backupDaysKept: 3 })),

@@ -11,6 +11,8 @@ export const LISTING_MS_MAX = 3_600_000;
 const noticeMs = 3 * LISTING_MS_MAX;
 /** A store that has said so counts as running for this long. */
 export const ALIVE_MS = 2 * dayMs;
+/** The backups of this many intervals stay whatever their age, because a clock may be wrong. */
+const intervalsMin = 3;
 
 export interface RetentionSetup {
   readonly catalog: Catalog;
@@ -31,8 +33,9 @@ interface Kept {
 
 /** Returns eight hex digits that differ if the settings of retention differ. */
 export function policyOf(settings: ResolvedBackupSettings): string {
-  const { backupsKept, backupDaysKept, backupIntervalMs } = settings;
-  return crc32(`${backupsKept} ${backupDaysKept} ${backupIntervalMs}`)
+  const { backupsKept, backupDaysKept, backupIntervalMs, hasFixedCount, hasFixedDays } = settings;
+  const spans = `${hasFixedCount ? "" : " intervals"}${hasFixedDays ? "" : " days"}`;
+  return crc32(`${backupsKept} ${backupDaysKept} ${backupIntervalMs}${spans}`)
     .toString(16)
     .padStart(8, "0");
 }
@@ -55,7 +58,10 @@ function expiredOfEarlierLines(setup: RetentionSetup): Stored[] {
   const { catalog } = setup;
   const succession = new Succession(catalog);
   const { lineage, retired, keeper } = retiredLines(succession, setup);
-  const kept = keptOf([...retired, keeper], setup);
+  // A keeper that still runs goes by its own clock.
+  const keeperMs = keeper === setup.store ? undefined : keeper.head?.atMs;
+  const nowMs = Math.min(setup.nowMs, keeperMs ?? setup.nowMs);
+  const kept = keptOf([...retired, keeper], { ...setup, nowMs });
   const beside = [...catalog.values()].filter((line) => line.head && !lineage.has(line));
   // Links must stay as long as they show that some line has been succeeded.
   const pinned = new Set(beside.flatMap((line) => succession.lineage(line, () => true)));
@@ -127,12 +133,12 @@ function dataFirst({ objects, backups, pieces }: StoredLine): Stored[] {
 }
 
 /**
- * Keeps the history of the last `backupsKept` intervals, however many backups they have. Only
- * intervals and days with a backup count, so none expires merely because a clock jumps.
+ * Keeps the history of the last `backupsKept` intervals, however many backups they have. If the user
+ * has set a count, only intervals and days with a backup count.
  */
 function keptOf(
   lines: readonly StoredLine[],
-  { store, isOwn, base, settings }: RetentionSetup,
+  { store, isOwn, base, settings, nowMs }: RetentionSetup,
 ): Kept {
   const { backupsKept, backupDaysKept, backupIntervalMs } = settings;
   const backups = lines.flatMap((line) =>
@@ -142,15 +148,22 @@ function keptOf(
   const intervals = new Set<number>();
   // Pieces lead from the first backup of an interval to all later ones of its series.
   const firsts = new Map<string, StoredBackup>();
+  const recent: StoredBackup[] = [];
+  const fromMs = settings.hasFixedCount ? -Infinity : nowMs - backupsKept * backupIntervalMs;
   for (const backup of [...backups].reverse()) {
     const interval = Math.floor(backup.atMs / backupIntervalMs);
     if (intervals.add(interval).size > backupsKept) break;
+    // The history begins with the last backup before `fromMs`.
+    if (intervals.size > intervalsMin && recent.at(-1)!.atMs <= fromMs) break;
+    recent.push(backup);
     const series = byId.get(backup.line)!.startOf(backup)?.series ?? backup.line;
     firsts.set(`${interval} ${series}`, backup);
   }
-  const newest = [...firsts.values(), ...backups.slice(-backupsKept), base];
+  const newest = [...firsts.values(), ...recent.slice(0, backupsKept), base];
   const continued = new Set(newest.flatMap((one) => one?.name ?? []));
-  const daily = lastOfDays(backups, backupDaysKept).map(({ name }) => name);
+  const daily = lastOfDays(backups, backupDaysKept)
+    .filter(({ atMs }) => settings.hasFixedDays || nowMs - atMs < backupDaysKept * dayMs)
+    .map(({ name }) => name);
   return { kept: new Set([...continued, ...daily]), continued };
 }
 

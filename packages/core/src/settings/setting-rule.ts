@@ -8,20 +8,27 @@ export type SettingRule =
       readonly step?: number;
     }
   | { readonly kind: "choice"; readonly choices: readonly (string | boolean)[] }
-  | { readonly kind: "text" };
+  | {
+      readonly kind: "text";
+      /** Whether a list of strings, with gaps, is accepted too. */
+      readonly allowsList?: boolean;
+    };
 
 export type SettingRules<Settings> = { readonly [K in keyof Settings]: SettingRule };
 
 /** Returns why a value is invalid, as text to follow the setting's name, or else `undefined`. */
 export function problemOf(rule: SettingRule, value: unknown): string | undefined {
-  return fits(rule, value) ? undefined : `must be ${demandOf(rule)}, got ${shownSetting(value)}`;
+  if (fits(rule, value)) return undefined;
+  // The list may hold secrets.
+  const isList = rule.kind === "text" && rule.allowsList && Array.isArray(value);
+  return `must be ${demandOf(rule)}, got ${isList ? "a list with other values" : shownSetting(value)}`;
 }
 
 /** Describes the values that a rule accepts, as text to follow "must be". */
 export function demandOf(rule: SettingRule): string {
   switch (rule.kind) {
     case "text":
-      return "a string";
+      return rule.allowsList ? "a string, or a list of strings" : "a string";
     case "choice":
       return `one of ${rule.choices.map(shownSetting).join(", ")}`;
     default: {
@@ -40,6 +47,8 @@ export function shownSetting(value: unknown): string {
 function fits(rule: SettingRule, value: unknown): boolean {
   switch (rule.kind) {
     case "text":
+      if (rule.allowsList && Array.isArray(value))
+        return value.every((one) => one === undefined || typeof one === "string");
       return typeof value === "string";
     case "choice":
       return rule.choices.some((choice) => choice === value);

@@ -16,6 +16,7 @@ import {
 import { nodeClock } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
+import { describedStores, storeTable } from "./store-table.js";
 import { type StoredBackupOptions, settingsOf } from "./stored-backups.js";
 
 /** Prints the full backups in a directory or under a prefix, and the spans that can be restored. */
@@ -24,7 +25,7 @@ export async function listBackups(
   options: StoredBackupOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const { location, open } = settingsOf(given, options, io);
+  const { location, open, key } = settingsOf(given, options, io);
   const target = open(location);
   const catalog = await readCatalog(target);
   const succession = new Succession(catalog);
@@ -33,10 +34,11 @@ export async function listBackups(
     .flatMap((store) => store.backups)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const spans = stores.flatMap(restorableSpans).sort((a, b) => a.from.atMs - b.from.atMs);
+  const sides = await describedStores(target, catalog, succession, key);
   if (options.json) {
     const current = succession.current.map((line) => selectorOf(line, catalog));
     io.out(
-      `${JSON.stringify({ backups: backups.map((one) => jsonBackup(target, one)), spans, current })}\n`,
+      `${JSON.stringify({ backups: backups.map((one) => jsonBackup(target, one)), spans, current, stores: sides })}\n`,
     );
   } else if (backups.length === 0) {
     io.out(`no backups in ${target.describe("")}\n`);
@@ -50,6 +52,7 @@ export async function listBackups(
     const lines = [
       ...table(backups, new Set(changes)),
       ...notable.map((span) => spanLine(span, catalog)),
+      ...storeTable(sides),
       ...successionLines(succession, catalog, target.describe("")),
     ];
     io.out(`${lines.join("\n")}\n`);
@@ -61,11 +64,11 @@ function table(backups: readonly StoredBackup[], changes: ReadonlySet<unknown>):
   const width = backups.reduce((most, { revision }) => Math.max(most, `${revision}`.length), 11);
   const row = (time: string, cluster: string, revision: string, bytes: string, name: string) =>
     `${time.padEnd(24)}  ${cluster.padEnd(8)}  ${revision.padStart(width)}  ${bytes.padStart(13)}  ${name}`;
-  const lines = [row("TAKEN", "CLUSTER", "REVISION", "BYTES", "NAME")];
+  const lines = [row("TAKEN", "STORE", "REVISION", "BYTES", "NAME")];
   for (const backup of backups) {
     const { atMs, line, revision, bytes, name } = backup;
     if (changes.has(backup)) {
-      lines.push("-- the revision goes back: another store with the same cluster id begins here");
+      lines.push("-- the revision goes back: another store with the same id begins here");
     }
     const time = new Date(atMs).toISOString();
     lines.push(row(time, line.slice(0, 8), `${revision}`, bytes.toLocaleString("en-US"), name));

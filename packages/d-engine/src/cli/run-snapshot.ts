@@ -1,26 +1,17 @@
 import {
   BACKUP_SEAL_BYTES,
-  type BackupSource,
-  backupSource,
-  type LatestOptions,
   NoBackupError,
-  planRestore,
   pointText,
   type RestoreLimit,
   verifyPlainBackup,
-  verifySource,
   writeNewFile,
 } from "@d-engine/backup/internal";
 import { EngineError } from "@d-engine/core";
 import {
-  backupPieces,
   ENGINE_DEFAULTS,
-  inspectSnapshot,
   isClusterPattern,
   ownNodeId,
   type RestoreDirectoryOptions,
-  type SnapshotSummary,
-  verifyBackup,
 } from "@d-engine/server";
 import {
   counting,
@@ -70,7 +61,7 @@ export async function saveBackup(
     writeNewFile(file, counting(admin.downloadSnapshot({ consistency }), saved), verify),
   );
   const facts = { file, bytes, checksum };
-  const size = shown(bytes + BACKUP_SEAL_BYTES);
+  const size = shownSize(bytes + BACKUP_SEAL_BYTES);
   io.out(options.json ? `${JSON.stringify(facts)}\n` : `ok, ${file}: ${size}, checksum ok\n`);
   if (io.environment.D_ENGINE__BACKUP__KEY) {
     io.err(
@@ -165,96 +156,12 @@ async function restoreFound(
   return { ...restored, backup: undefined, point: undefined };
 }
 
-function refuseLimit({ until }: { readonly until?: RestoreLimit | undefined }): void {
+export function refuseLimit({ until }: { readonly until?: RestoreLimit | undefined }): void {
   if (until === undefined) return;
   const message = "--until needs the writes after a backup; name its directory or prefix instead";
   throw new EngineError("INVALID_REQUEST", message);
 }
 
-export async function inspectBackup(
-  given: string,
-  options: StoredBackupOptions,
-  io: CliIo,
-): Promise<ExitCode> {
-  if (await isEtcdFile(given)) {
-    return await (await import("./etcd/etcd-backup.js")).inspectEtcdBackup(given, options, io);
-  }
-  const found = await findBackups(given, options, io);
-  const { file, checksum, pieces, isEncrypted } = await verified(found);
-  const summary = await inspectSnapshot(pieces);
-  if (options.json) io.out(`${JSON.stringify(jsonSummary(file, checksum, summary))}\n`);
-  else io.out(`${humanSummary(file, checksum, summary, isEncrypted).join("\n")}\n`);
-  return EXIT.ok;
-}
-
-async function verified(found: NamedBackups) {
-  if (found.kind === "file") {
-    const { bytes, checksum } = await verifyBackup(found.file);
-    return {
-      file: found.file,
-      checksum,
-      pieces: backupPieces(found.file, bytes),
-      isEncrypted: false,
-    };
-  }
-  const source = found.kind === "stored" ? found.source : await newestBackup(found.latest);
-  const { checksum } = await verifySource(source);
-  return {
-    file: source.name,
-    checksum,
-    pieces: source.read(),
-    isEncrypted: source.isEncrypted ?? false,
-  };
-}
-
-async function newestBackup(latest: LatestOptions): Promise<BackupSource> {
-  const { plans } = await planRestore(latest);
-  return backupSource(latest.target, plans[0]!.backup, latest.key);
-}
-
-function jsonSummary(file: string, checksum: string, summary: SnapshotSummary): object {
-  const { meta, bytes, records, configuration, store } = summary;
-  return {
-    file,
-    checksum,
-    bytes,
-    records,
-    createdAtMs: meta.createdAtMs,
-    authorId: meta.authorId,
-    lastIncluded: meta.lastIncluded,
-    members: configuration?.members ?? [],
-    store: store ?? null,
-  };
-}
-
-function humanSummary(
-  file: string,
-  checksum: string,
-  summary: SnapshotSummary,
-  isEncrypted: boolean,
-): readonly string[] {
-  const { meta, bytes, records, configuration, store } = summary;
-  const { index, term } = meta.lastIncluded;
-  const taken = meta.createdAtMs === 0 ? "" : ` on ${new Date(meta.createdAtMs).toISOString()}`;
-  const size = `${shown(bytes + BACKUP_SEAL_BYTES)}${isEncrypted ? " when decrypted" : ""}`;
-  const lines = [
-    `file       ${file}, ${size}, ${records} records`,
-    `checksum   ok, ${checksum}`,
-    `taken      by node ${meta.authorId}${taken}, up to entry ${index} of term ${term}`,
-  ];
-  if (store !== undefined) {
-    const { revision, oldestRevision, keys, events, leases, sessions, users, roles } = store;
-    lines.push(`store      revision ${revision}, ${keys} keys, ${shown(store.bytes)}`);
-    lines.push(`history    from revision ${oldestRevision} on, ${events} changes`);
-    if (leases > 0) lines.push(`leases     ${leases}, ${sessions} of them sessions`);
-    if (users > 0) lines.push(`users      ${users}, ${roles} roles`);
-  }
-  for (const { id, address, status } of configuration?.members ?? []) {
-    lines.push(`member     node ${id} at ${address}, ${status}`);
-  }
-  return lines;
-}
-
-function shown(bytes: number): string {
+export function shownSize(bytes: number): string {
   return `${bytes.toLocaleString("en-US")} bytes`;
 }

@@ -105,11 +105,14 @@ function readSingle(rule: SettingRule, raw: unknown, text: boolean): Reading {
 
 const numeral = /^[+-]?\d(?:_?\d)*(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
+/** A JSON array of strings without escapes. Any other text is a single value. */
+const jsonList = /^\[ *"[^"\\\p{Control}]*"(?: *, *"[^"\\\p{Control}]*")+ *\]$/u;
+
 function fromText(rule: SettingRule, raw: string): unknown {
   const trimmed = raw.trim();
   switch (rule.kind) {
     case "text":
-      return raw;
+      return rule.allowsList && jsonList.test(trimmed) ? JSON.parse(trimmed) : raw;
     case "choice":
       if (rule.choices.includes(true)) return ({ true: true, false: false } as const)[trimmed];
       return fromTyped(rule, trimmed);

@@ -181,11 +181,12 @@ export const SECTIONS = {
       "after a day",
     backupsKept:
       "number of the newest full backups to keep, together with the writes that followed them; " +
-      "extra backups do not shorten the history below this many intervals; 0 keeps everything",
+      "extra backups do not shorten the history below this many intervals; 0 keeps everything. " +
+      "If you do not set this, backups expire after 24 intervals, except for the last three",
     backupDaysKept: "number of days for which the last backup of each day (UTC) is also kept",
     backupKey:
       "secret of at least 16 characters that encrypts everything in the backup target; best set" +
-      " through the environment",
+      " through the environment. In a list, the first secret encrypts, and all of them decrypt",
     backupEndpoint:
       "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
       "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
@@ -193,7 +194,8 @@ export const SECTIONS = {
     backupSse: "server-side encryption that S3 is asked to apply to new objects: AES256 or aws:kms",
     backupSseKeyId: "id or ARN of the KMS key for aws:kms; by default, S3 chooses the key",
     restoreIfEmpty:
-      "whether a single node with an empty data directory restores the latest backup at its start",
+      "whether a single node restores the latest backup at its start, if its data directory is " +
+      "empty or behind the backups",
   },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",

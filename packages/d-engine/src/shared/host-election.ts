@@ -28,7 +28,7 @@ import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
 import { listens } from "./engine-settings.js";
 import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
-import { HostFailures } from "./host-failures.js";
+import { HostFailures, isOutdatedStoreError } from "./host-failures.js";
 import { HostProbe } from "./host-probe.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
@@ -88,6 +88,8 @@ export class HostElection implements SharedSurroundings {
   lacksMajority = false;
   /** Why this process last failed to take over, even if another one has done so since. */
   hostingError: unknown;
+  /** Whether the application has yet to get its engine, so that its start can still fail. */
+  isStarting = true;
   readonly #config: HostElectionConfig;
   readonly #deps: ElectionDeps;
   readonly #joined: JoinedDirectory;
@@ -305,7 +307,8 @@ export class HostElection implements SharedSurroundings {
       } catch (thrown) {
         if (this.isLost() || this.isClosed) return;
         const error = errnoOf(thrown) ? storageError("sharing", this.#joined.path, thrown) : thrown;
-        if (!this.#hasServed || this.#failures.isPermanent(thrown)) throw error;
+        const isOutdated = this.isStarting && isOutdatedStoreError(thrown);
+        if (!this.#hasServed || isOutdated || this.#failures.isPermanent(thrown)) throw error;
         await this.#retryAfter(error);
       }
     }
@@ -359,6 +362,7 @@ export class HostElection implements SharedSurroundings {
     const claim = {
       directory: this.#joined.current?.ref,
       needsStore: this.#hasServed || isTemporary,
+      isStarting: this.isStarting && !isTemporary,
       ...(isTemporary && { onYield: stop }),
     };
     // Hold back retries of pending calls, because they would slow down the engine startup that the

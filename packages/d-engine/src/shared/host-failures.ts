@@ -58,3 +58,8 @@ export class HostFailures {
     return nowMs - this.#removed.firstMs >= removedMsMax;
   }
 }
+
+/** Whether `restoreIfEmpty` has refused the store. An error from a thread keeps only its text. */
+export function isOutdatedStoreError(error: unknown): boolean {
+  return isEngineError(error, "INVALID_REQUEST") && error.message.startsWith("restoreIfEmpty ");
+}

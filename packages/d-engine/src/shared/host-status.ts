@@ -71,6 +71,7 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
       await election.close();
       throw error;
     }
+    election.isStarting = false;
     return status;
   }
 

@@ -3,6 +3,7 @@ import {
   type BackupSource,
   backupPieces,
   encryptedSource,
+  isSecrets,
   parseName,
   provisionalRevision,
   type ReadBackupOptions,
@@ -82,7 +83,7 @@ const checkRestoreDirectory = declareCall("restoreDirectory", {
     nodeId: isAnything,
     initialCluster: isAnything,
     clusterToken: isText,
-    backupKey: isText,
+    backupKey: isSecrets,
   }),
 });
 

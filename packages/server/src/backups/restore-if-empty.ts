@@ -23,6 +23,7 @@ import { loggedProgress } from "./restore-progress.js";
 /**
  * Fills a directory without data from the latest backup, if the target has one. It holds the
  * directory's lock meanwhile, so of several processes only one restores, and none starts empty.
+ * Resolves to false if the directory had data.
  *
  * @throws EngineError `DATA_DIR_LOCKED`, and any error of the target or the backups
  */
@@ -30,8 +31,8 @@ export async function restoreIfEmpty(
   { path, fileSystem }: OwnedDirectory,
   { nodeId, address, storage, initialCluster = { [nodeId]: address }, join }: ResolvedSettings,
   backups: ResolvedBackupSettings,
-  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal | undefined },
-): Promise<void> {
+  { logger, signal }: RestoreSurroundings,
+): Promise<boolean> {
   if (join !== undefined || Object.keys(initialCluster).length > 1) {
     throw new EngineError(
       "INVALID_REQUEST",
@@ -40,9 +41,34 @@ export async function restoreIfEmpty(
     );
   }
   const identityPath = `${path}/${IDENTITY_NAME}`;
-  if ((await naming("reading", path, () => fileSystem.stat(identityPath))) !== undefined) return;
+  if ((await naming("reading", path, () => fileSystem.stat(identityPath))) !== undefined)
+    return false;
+  const options = restoreOptions(backups, { logger, signal });
+  const member = { nodeId, initialCluster };
+  try {
+    return await fillEmptyDataDirectory(path, fileSystem, async (made) => {
+      const restored = await restoreLatest(made, member, options, storage);
+      logger.info(`restored ${restored.backup}, up to ${pointText(restored)}`);
+    });
+  } catch (error) {
+    if (!(error instanceof NoBackupError)) throw explained(error, `${path} is empty`);
+    await checkReachable(backups.backupTo);
+    logger.info(`starting empty, because ${options.target.describe("")} has no backup`);
+    return true;
+  }
+}
+
+export interface RestoreSurroundings {
+  readonly logger: Logger;
+  readonly signal: AbortSignal | undefined;
+}
+
+export function restoreOptions(
+  backups: ResolvedBackupSettings,
+  { logger, signal }: RestoreSurroundings,
+) {
   const open = targetOpener(backups, { logger, clock: nodeClock });
-  const options = {
+  return {
     target: open(signal ?? new AbortController().signal),
     key: new BackupKey(backups.backupKey),
     needsEncrypted: true,
@@ -50,17 +76,6 @@ export async function restoreIfEmpty(
     report: loggedProgress(logger, nodeClock),
     warn: (message: string) => logger.warn(message),
   };
-  const member = { nodeId, initialCluster };
-  try {
-    await fillEmptyDataDirectory(path, fileSystem, async (made) => {
-      const restored = await restoreLatest(made, member, options, storage);
-      logger.info(`restored ${restored.backup}, up to ${pointText(restored)}`);
-    });
-  } catch (error) {
-    if (!(error instanceof NoBackupError)) throw explained(error, path);
-    await checkReachable(backups.backupTo);
-    logger.info(`starting empty, because ${options.target.describe("")} has no backup`);
-  }
 }
 
 /** A target that has yet to be created has no backup, but a missing parent suggests a missing mount. */
@@ -74,11 +89,12 @@ async function checkReachable(backupTo: string): Promise<void> {
   });
 }
 
-function explained(error: unknown, dataDir: string): unknown {
+/** `reason` says why a restore was needed. */
+export function explained(error: unknown, reason: string): unknown {
   if (!(error instanceof EngineError) || error.code === "DATA_DIR_LOCKED") return error;
   const command = / --(?!.*"d-engine )/s.test(error.message)
     ? ` (with "d-engine snapshot restore")`
     : "";
-  const message = `${dataDir} is empty, and restoreIfEmpty failed: ${error.message}${command}`;
+  const message = `${reason}, and restoreIfEmpty failed: ${error.message}${command}`;
   return new EngineError(error.code, message, { cause: error, outcome: "rejected" });
 }

@@ -1,10 +1,23 @@
-import { resolve } from "node:path";
-import { type LatestOptions, loadLatest, withScratchPages } from "@d-engine/backup/internal";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import {
+  type CheckedLatest,
+  checkLatest,
+  type LatestOptions,
+  loadLatest,
+  withScratchPages,
+} from "@d-engine/backup/internal";
 import type { NodeIdentity } from "@d-engine/core";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
-import { SCRATCH_NAME } from "@d-engine/storage/internal";
+import { naming, SCRATCH_NAME } from "@d-engine/storage/internal";
 import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.js";
-import { type OnRestoreProgress, reportedAsWritten, reportingTarget } from "./restore-progress.js";
+import {
+  type OnRestoreProgress,
+  RESTORE_STEPS,
+  reportedAsWritten,
+  reportingTarget,
+} from "./restore-progress.js";
 
 type ReportedOptions = LatestOptions & { readonly report?: OnRestoreProgress | undefined };
 
@@ -62,4 +75,25 @@ export function restoreLatest(
       droppedKeys,
     };
   });
+}
+
+/** Like `checkLatest`. Pages that do not fit in memory go to the system's temporary directory. */
+export async function checkRestorable(options: ReportedOptions): Promise<CheckedLatest> {
+  const { report } = options;
+  let isLoaded = false;
+  const target = reportingTarget(options.target, (progress) => isLoaded || report?.(progress));
+  const onBytes = (done: number): void => {
+    isLoaded = true;
+    report?.({ step: RESTORE_STEPS.check, done });
+  };
+  const folder = await naming("creating a folder in", tmpdir(), () =>
+    mkdtemp(join(tmpdir(), "d-engine-check-")),
+  );
+  try {
+    return await withScratchPages(join(folder, SCRATCH_NAME), (scratch) =>
+      checkLatest({ ...options, target }, scratch, onBytes),
+    );
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }

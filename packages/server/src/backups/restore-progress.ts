@@ -15,6 +15,7 @@ export const RESTORE_STEPS = {
   backup: "reading the backup",
   pieces: "replaying the later writes",
   directory: "writing the data directory",
+  check: "checking the restored data",
 } as const;
 
 const logEveryMs = 10_000;

@@ -1,7 +1,9 @@
 import { createHash } from "node:crypto";
+import { hostname } from "node:os";
 import { isAbsolute, relative, resolve, sep } from "node:path";
 import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup/internal";
 import {
+  BackupKey,
   BackupScheduler,
   backUpAtExit,
   hasWrites,
@@ -44,16 +46,21 @@ export async function placeOf(directory = "", fileSystem?: FileSystem): Promise<
     .slice(0, 8);
 }
 
+interface BackupSurroundings extends Pick<BackedUpNode, "place"> {
+  readonly dataDir: string | undefined;
+  /** See `BackupSchedulerSetup.isHeld`. */
+  readonly isHeld: boolean;
+}
+
 /** Takes backups whenever the node leads, until it stops. `tap` must be the node's `LogTap`. */
 export function startBackups(
   { node, instances, logger }: Pick<StartedKvNode, "node" | "instances" | "logger">,
   settings: ResolvedBackupSettings,
   tap: BackupTap,
-  place: BackedUpNode["place"],
-  dataDir?: string,
+  { place, dataDir, isHeld }: BackupSurroundings,
 ): BackupScheduler {
   const { driver } = node;
-  if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
+  if (!new BackupKey(settings.backupKey).isSet && process.env.D_ENGINE__BACKUP__KEY) {
     // With its own `backupLogger`, this warning cannot suppress the one for a failed backup.
     backupLogger(logger).warn(
       "backups are not encrypted: D_ENGINE__BACKUP__KEY is set, but an embedded engine does not " +
@@ -63,8 +70,10 @@ export function startBackups(
   const spareBytes = () => driver.transferSpace.spareBytes;
   const dataDisk = dataDir === undefined ? undefined : { path: dataDir, spareBytes };
   const readLog = logReader(driver, backupLogger(logger));
+  const location = { machine: hostname(), directory: dataDir ?? "" };
   const scheduler = new BackupScheduler({
-    node: { ...backedUpNode(node, instances, tap), place, readLog },
+    node: { ...backedUpNode(node, instances, tap), place, readLog, location },
+    isHeld,
     settings,
     openTarget: targetOpener(settings, { logger: backupLogger(logger), dataDisk }),
     clock: nodeClock,
@@ -117,7 +126,7 @@ function backedUpNode(
   node: KvNode,
   instances: StartedKvNode["instances"],
   tap: BackupTap,
-): Omit<BackedUpNode, "place" | "readLog"> {
+): Omit<BackedUpNode, "place" | "readLog" | "location"> {
   const { driver, store } = node;
   const { clusterId, instanceId, origin } = driver.identity;
   const author = authorOf(instanceId);
@@ -136,6 +145,8 @@ function backedUpNode(
     opening: () => tap.opening,
     hasWrites: (after, upTo) => hasWrites(store, after, upTo),
     isDamaged: () => driver.damage !== undefined,
+    bytes: () => store.bytes + store.keys * recordOverheadBytes,
+    recoveredIndex: node.status().lastLogIndex,
     async catchUp(signal) {
       const level = driver.options.allowClientOverride ? "linearizable" : undefined;
       await node.read([], { ...(level && { consistency: level }), signal });
@@ -148,11 +159,10 @@ function backedUpNode(
       signal.throwIfAborted();
       const frozen = driver.freezeSnapshot();
       try {
-        const bytes = store.bytes + store.keys * recordOverheadBytes;
         const { meta, revision } = await readSnapshotHead(frozen.pieces(pieceBytes));
         const pieces = sealedBackup(untilAborted(frozen.pieces(pieceBytes), signal));
         const { createdAtMs, lastIncluded } = meta;
-        return await use({ pieces, bytes, index: lastIncluded.index, revision, createdAtMs });
+        return await use({ pieces, index: lastIncluded.index, revision, createdAtMs });
       } finally {
         frozen.release();
       }

@@ -229,7 +229,11 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const unset = names.filter((name) => !given.some(([other]) => other === name));
   // Spares are also limited by size, and a log of small segments needs many of them.
   const spares = unset.includes("spareSegmentsMax") ? { spareSegmentsMax: 1_024 } : {};
-  const hasFixedInterval = input.backupIntervalMs !== undefined;
+  const fixed = {
+    hasFixedInterval: input.backupIntervalMs !== undefined,
+    hasFixedCount: input.backupsKept !== undefined,
+    hasFixedDays: input.backupDaysKept !== undefined,
+  };
   const frozen = {
     driver: Object.freeze({ ...driver, unset: Object.freeze(unset) }),
     room: Object.freeze(room),
@@ -237,9 +241,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
     watch: Object.freeze(watch),
     security: Object.freeze(security),
     ports: Object.freeze(ports),
-    ...(backups.backupTo === ""
-      ? {}
-      : { backups: Object.freeze({ ...backups, hasFixedInterval }) }),
+    ...(backups.backupTo === "" ? {} : { backups: Object.freeze({ ...backups, ...fixed }) }),
   };
   const first = { initialCluster, foundWithout: Object.freeze(foundWithout) };
   const cluster = { nodeId: id, ...first, join, clusterToken, ...place };

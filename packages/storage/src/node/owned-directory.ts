@@ -20,6 +20,8 @@ export interface DirectoryClaim {
   readonly directory?: DirectoryRef | undefined;
   /** Whether the directory must already hold a store. */
   readonly needsStore?: boolean | undefined;
+  /** Whether the process has joined the store as a guest, but has yet to finish its start. */
+  readonly isStarting?: boolean | undefined;
   /** Marks the holder as short-lived, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
 }

@@ -4,6 +4,7 @@ import type { CliIo } from "../cli-io.js";
 import { directoryOption } from "../directory-option.js";
 import { EXIT } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
+import type { InspectCommandOptions } from "../inspect-backup.js";
 import { addMemberOptions, givenNodeId } from "../member-options.js";
 import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
 import { parseLimit } from "../restore-limit.js";
@@ -62,13 +63,14 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
   );
   const inspect = snapshot
     .command("inspect")
-    .description("check a backup and show what it contains")
+    .description("check that a backup can be restored, and show what it contains")
     .argument("<file>", BACKUP_ARGUMENT);
-  addStoredOptions(inspect).action((file: string, options: StoredBackupOptions) =>
-    finish("reads", options, async () => {
-      const { inspectBackup } = await import("../run-snapshot.js");
-      return await inspectBackup(file, options, io);
-    }),
+  addLimitOptions(addStoredOptions(inspect), io).action(
+    (file: string, options: InspectCommandOptions) =>
+      finish("reads", options, async () => {
+        const { inspectBackup } = await import("../inspect-backup.js");
+        return await inspectBackup(file, options, io);
+      }),
   );
 }
 
@@ -120,6 +122,14 @@ function addUpload(snapshot: Command, io: CliIo, finish: Finish): void {
   );
 }
 
+function addLimitOptions(command: Command, io: CliIo): Command {
+  return command
+    .option("--until <time|revision>", "leave out the writes after this point", (text) =>
+      parseLimit(text, (message) => io.err(`d-engine: ${message}`)),
+    )
+    .option("--skip-damaged", "restore as much as is whole if a backup or piece is damaged", false);
+}
+
 function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
   const restore = snapshot
     .command("restore")
@@ -128,16 +138,12 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
     .addOption(
       directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),
     );
-  addStoredOptions(addMemberOptions(restore))
-    .option("--until <time|revision>", "leave out the writes after this point", (text) =>
-      parseLimit(text, (message) => io.err(`d-engine: ${message}`)),
-    )
-    .option("--skip-damaged", "restore as much as is whole if a backup or piece is damaged", false)
-    .action((file: string, options: RestoreCommandOptions, command: Command) =>
+  addLimitOptions(addStoredOptions(addMemberOptions(restore)), io).action(
+    (file: string, options: RestoreCommandOptions, command: Command) =>
       finish("reads", options, async () => {
         const nodeId = givenNodeId(command, options);
         const { restore } = await import("../run-snapshot.js");
         return await restore(file, { ...options, nodeId }, io);
       }),
-    );
+  );
 }
