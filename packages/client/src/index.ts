@@ -57,7 +57,7 @@ export type {
   ScanResult,
   WatchMembershipOptions,
 } from "./api/client-types.js";
-export type { EngineClient, PutOptions } from "./api/engine-client.js";
+export type { CompareAndSwapOptions, EngineClient, PutOptions } from "./api/engine-client.js";
 export type { KeySelection } from "./api/key-selection.js";
 export type { KvOperations } from "./api/kv/kv-operations.js";
 export {

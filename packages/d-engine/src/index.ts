@@ -15,6 +15,7 @@ export type {
   ClientSession,
   ClusterAdmin,
   ClusterMembers,
+  CompareAndSwapOptions,
   Consistency,
   EngineClient,
   GrantOptions,

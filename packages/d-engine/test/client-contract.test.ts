@@ -346,6 +346,23 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
     }
   });
 
+  it("keeps the key's lease when a compareAndSwap uses keepLease", async () => {
+    const [key, keep] = [fresh(), { keepLease: true }];
+    const lease = await client.grantLease(60_000);
+    const leaseOfKey = async () => (await client.range(key)).entries[0]?.lease;
+    await client.put(key, "1", { lease });
+    expect(await client.compareAndSwap(key, "0", "3", keep)).toBe(false);
+    expect(await client.compareAndSwap(key, undefined, "3", keep)).toBe(false);
+    expect(await client.compareAndSwap(key, "1", "2", keep)).toBe(true);
+    expect([await client.getString(key), await leaseOfKey()]).toEqual(["2", lease.id]);
+    expect(await client.compareAndSwap(key, "2", "3", { keepLease: false })).toBe(true);
+    expect(await leaseOfKey()).toBe(0);
+    await lease.revoke();
+    const missing = fresh();
+    expect(await client.compareAndSwap(missing, "", "1", keep)).toBe(false);
+    expect(await client.compareAndSwap(missing, undefined, "1", keep)).toBe(true);
+  });
+
   it.each([0, -1, 0.5, Number.NaN])("rejects a TTL of %s", async (ttlMs) => {
     await expect(client.put(fresh(), "v", { ttlMs })).rejects.toMatchObject({
       code: "INVALID_REQUEST",
@@ -522,3 +539,16 @@ async function take(watch: Watch, count: number): Promise<WatchEvent[]> {
 async function kindsOf(watch: Watch, count: number): Promise<readonly string[]> {
   return (await take(watch, count)).map(({ kind }) => kind);
 }
+
+it.each([{ ttlMs: dayMs }, { expiresAt: Date.now() + dayMs }])(
+  "keeps the expiry of a key when a compareAndSwap uses keepLease (%#)",
+  async (end) => {
+    const leader = await cluster.leader();
+    const [client, key] = [leader.client(), "swapped/expiring"];
+    await client.put(key, "1", end);
+    await client.compareAndSwap(key, "1", "2", { keepLease: true });
+    expect((await leader.admin.describeKey(key))?.expiresInMs).toBeGreaterThan(dayMs / 2);
+    expect(await client.compareAndSwap(key, "2", "3")).toBe(true);
+    expect((await leader.admin.describeKey(key))?.expiresInMs).toBeUndefined();
+  },
+);

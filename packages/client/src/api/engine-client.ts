@@ -48,6 +48,17 @@ export interface PutOptions extends CallOptions {
   readonly keepLease?: boolean;
 }
 
+/** Options for `compareAndSwap`. */
+export interface CompareAndSwapOptions extends CallOptions {
+  /**
+   * Updates only the value and keeps the key's current lease or expiry. Has no effect if `expected`
+   * is `undefined`, because a new key has neither. Rejects with `VERSION_MISMATCH` if any cluster
+   * member is too old to support this option.
+   * @defaultValue false
+   */
+  readonly keepLease?: boolean;
+}
+
 /**
  * Reads, writes and watches keys. The methods are the same for an engine in your process and for a
  * remote cluster.
@@ -77,13 +88,21 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
   /**
    * Sets `key` to `value` if its current value equals `expected`. Pass `undefined` as `expected` to
    * require that the key does not exist, which is different from an empty value. Resolves to
-   * whether the value was set.
+   * whether the value was set. The key loses its previous expiry or lease, unless you set
+   * `keepLease`.
+   *
+   * @example
+   * await client.put("codes/ann", "unused", { ttlMs: 60_000 });
+   * await client.compareAndSwap("codes/ann", "unused", "used", { keepLease: true }); // still expires
+   * @throws EngineError `INVALID_REQUEST` if the key is empty, or the key or a value is too large;
+   *   `DISK_FULL` if the store is full; `OUTCOME_UNKNOWN` if the write was sent but got no response
+   *   within `timeoutMs`
    */
   compareAndSwap(
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes,
-    options?: CallOptions,
+    options?: CompareAndSwapOptions,
   ): Promise<boolean>;
   /**
    * Returns the value of a key as bytes, or `undefined` if the key does not exist. By default, the

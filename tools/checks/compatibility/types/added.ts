@@ -3,6 +3,8 @@
  * will be supported in every later release. A name that only our own packages need belongs in `./internal`.
  */
 export const ADDED: Readonly<Record<string, readonly string[]>> = {
+  "d-engine": ["CompareAndSwapOptions"],
+  "d-engine/client": ["CompareAndSwapOptions"],
   "d-engine/coordination": ["CounterAddOptions"],
   "d-engine/jobs": ["JobUndo", "UndoContext"],
 };

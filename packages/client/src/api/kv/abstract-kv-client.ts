@@ -13,7 +13,7 @@ import {
   type ScanResult,
   type WatchMembershipOptions,
 } from "../client-types.js";
-import type { EngineClient, PutOptions } from "../engine-client.js";
+import type { CompareAndSwapOptions, EngineClient, PutOptions } from "../engine-client.js";
 import { type KeySelection, spanOf } from "../key-selection.js";
 import type { RecipeScope } from "../recipe-scope.js";
 import type { ClientSession } from "../sessions/client-session.js";
@@ -76,7 +76,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes,
-    options?: CallOptions,
+    options?: CompareAndSwapOptions,
   ): Promise<boolean>;
   abstract getMulti(
     keys: readonly Bytes[],

@@ -9,16 +9,17 @@ import {
   Slab,
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { expectedArgument, keyArgument, valueArgument } from "../argument-bytes.js";
+import { briefCopy, expectedArgument, keyArgument, valueArgument } from "../argument-bytes.js";
 import { isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../client-types.js";
-import type { PutOptions } from "../engine-client.js";
+import type { CompareAndSwapOptions, PutOptions } from "../engine-client.js";
 import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
 import type { KvOutcome, KvWriteOutcome, WriteOptions } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
+import { txnCommand, txnParts } from "./txn-steps.js";
 
 /** Checks the options of `put` for all clients. @internal */
 export const checkPut = declareOptions<PutOptions>("put", {
@@ -29,7 +30,10 @@ export const checkPut = declareOptions<PutOptions>("put", {
   keepLease: isBoolean,
 });
 const checkDelete = declareOptions<CallOptions>("delete", CALL_CHECKS);
-const checkCompareAndSwap = declareOptions<CallOptions>("compareAndSwap", CALL_CHECKS);
+const checkCompareAndSwap = declareOptions<CompareAndSwapOptions>("compareAndSwap", {
+  ...CALL_CHECKS,
+  keepLease: isBoolean,
+});
 
 /** Shared, or the log would retain a whole chunk for each command of a short-lived client. */
 export const commandSlab = new Slab();
@@ -97,10 +101,13 @@ export abstract class EncodingClient extends AbstractKvClient {
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes,
-    options?: CallOptions,
+    options?: CompareAndSwapOptions,
   ): Promise<boolean> {
     const encode = (): Uint8Array => {
       checkCompareAndSwap(options);
+      if (options?.keepLease && expected !== undefined) {
+        return encodeKvWrite(this.slab, swapKeepingLease(key, expected, value));
+      }
       return encodeCompareAndSwap(
         this.slab,
         keyArgument.of(key, "key"),
@@ -140,6 +147,16 @@ export abstract class EncodingClient extends AbstractKvClient {
 export function encodingFailure(error: unknown): unknown {
   if (!(error instanceof CodecError)) return error;
   return new EngineError("INVALID_REQUEST", error.message, { cause: error });
+}
+
+/** Uses a transaction, because a new field in the swap command would prevent a downgrade. */
+function swapKeepingLease(key: Bytes, expected: Bytes, value: Bytes): KvCommand {
+  // A transaction would take an object for a selection of keys, or for a comparison.
+  const keyBytes = briefCopy(key, "key");
+  const condition = { key: keyBytes, value: briefCopy(expected, "expected value") };
+  return txnCommand(
+    txnParts([condition], [{ kind: "put", key: keyBytes, value, keepLease: true }]),
+  );
 }
 
 function putResult({ revision }: KvWriteOutcome): PutResult {
