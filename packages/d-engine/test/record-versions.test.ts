@@ -181,6 +181,139 @@ describe("array items", () => {
     expect(edited).toEqual(numbered.map((one) => ({ ...one, ...tenfold(one) })));
   });
 
+  const withoutAdmin = (list: Json[]) => list.map(({ isAdmin: _, ...rest }) => rest);
+  /** Puts `next` in the place of the administrator `first`, and returns what is stored there. */
+  async function inPlaceOf(first: Json, next: Json, others: Json[]): Promise<Json> {
+    const list = [{ ...first, isAdmin: true }, ...others];
+    const change = ([, ...rest]: Json[]) => [next, ...structuredClone(rest)];
+    return (await updated(withoutAdmin, list, change))[0];
+  }
+
+  it.each([
+    [{ name: "ann" }, { name: "carl" }, { name: "bob" }],
+    [{ who: "ann" }, { who: "carl" }, { who: "bob" }],
+    [{ seat: 1 }, { seat: 3 }, { seat: 2 }],
+    [
+      { name: "ann", role: "owner" },
+      { name: "carl", role: "owner" },
+      { name: "bob", role: "guest" },
+    ],
+    [
+      { who: "ann", role: "owner" },
+      { who: "carl", role: "owner" },
+      { who: "bob", role: "guest" },
+    ],
+    [
+      { who: "ann", city: "Oslo" },
+      { who: "carl", city: "Oslo" },
+      { who: "bob", city: "Rome" },
+    ],
+    [
+      { name: "ann", teamId: 1 },
+      { name: "carl", teamId: 1 },
+      { name: "bob", teamId: 2 },
+    ],
+    [
+      { userId: 1, role: "owner" },
+      { userId: 3, role: "owner" },
+      { userId: 2, role: "guest" },
+    ],
+    [
+      { ownerId: 1, plan: "pro" },
+      { ownerId: 3, plan: "pro" },
+      { ownerId: 2, plan: "free" },
+    ],
+    [
+      { _id: 1, name: "ann" },
+      { _id: 3, name: "ann" },
+      { _id: 2, name: "bob" },
+    ],
+    [
+      { user: { id: 1 }, n: 1 },
+      { user: { id: 3 }, n: 1 },
+      { user: { id: 2 }, n: 2 },
+    ],
+    [
+      { firstName: "a", lastName: "x" },
+      { firstName: "c", lastName: "x" },
+      { firstName: "b", lastName: "y" },
+    ],
+  ])("%j passes no field to %j, which replaces it", async (first, next, other) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    expect(await inPlaceOf(first, next, [other])).toEqual(next);
+    expect(await inPlaceOf(first, next, [])).toEqual(next);
+    expect(warn).toHaveBeenCalledTimes(2);
+  });
+
+  it.each([
+    [
+      { id: 1, name: "ann" },
+      { id: 1, name: "Ann" },
+      { id: 2, name: "bob" },
+    ],
+    [
+      { _id: 1, name: "ann" },
+      { _id: 1, name: "Ann" },
+      { _id: 2, name: "bob" },
+    ],
+    [
+      { userId: 1, name: "ann" },
+      { userId: 1, name: "Ann" },
+      { userId: 2, name: "bob" },
+    ],
+    [
+      { name: "ann", email: "a@x" },
+      { name: "Ann", email: "a@x" },
+      { name: "bob", email: "b@x" },
+    ],
+    [
+      { name: "ann", note: "a" },
+      { name: "ann", note: "b" },
+      { name: "bob", note: "a" },
+    ],
+    [
+      { title: "a", ownerId: 1 },
+      { title: "a", ownerId: 2 },
+      { title: "b", ownerId: 2 },
+    ],
+    [
+      { productId: 1, note: "a" },
+      { productId: 1, note: "b" },
+      { productId: 2, note: "a" },
+    ],
+    [
+      { zone: "a", status: "up" },
+      { zone: "a", status: "down" },
+      { zone: "b", status: "up" },
+    ],
+    [
+      { type: "sms", on: true },
+      { type: "sms", on: false },
+      { type: "mail", on: true },
+    ],
+    [
+      { year: 2020, total: 1 },
+      { year: 2020, total: 2 },
+      { year: 2021, total: 1 },
+    ],
+    [
+      { user: { id: 1 }, n: 1 },
+      { user: { id: 1 }, n: 2 },
+      { user: { id: 2 }, n: 1 },
+    ],
+    [{ tags: ["a", "b"] }, { tags: ["a", "b", "c"] }, { tags: ["d"] }],
+    [{ on: true }, { on: false }, { on: true }],
+  ])("%j keeps its fields when it is edited to %j", async (first, next, other) => {
+    expect(await inPlaceOf(first, next, [other])).toEqual({ ...next, isAdmin: true });
+    expect(await inPlaceOf(first, next, [])).toEqual({ ...next, isAdmin: true });
+  });
+
+  it("keep their fields if the schema rewrites their names", async () => {
+    const shouting = z.array(z.object({ name: z.string().toUpperCase() }));
+    const result = await updated(shouting, [{ name: "ann", isAdmin: true }], (list) => list);
+    expect(result).toEqual([{ name: "ANN", isAdmin: true }]);
+  });
+
   it("follow a schema that sorts them", async () => {
     const sorted = items.transform((list) => list.sort((a, b) => a.n - b.n));
     const result = await updated(sorted, numbered, (list) => list.reverse());

@@ -27,8 +27,9 @@ export function mayBeSame(a: Marks, b: Marks): boolean {
 }
 
 /**
- * Maps indexes of `after` to those of the same items in `before`. The surest evidence is used first.
- * Items that are `undefined` take no part.
+ * Maps indexes of a schema's output `after` to those of the same items in its input `before`. A schema
+ * may sort or rewrite items, but replaces none, so the position is the last resort. The surest evidence
+ * is used first. Items that are `undefined` take no part.
  */
 export function pairItems(before: Items, after: Items): Map<number, number> {
   const pairs = new Map<number, number>();
@@ -56,9 +57,10 @@ export function pairItems(before: Items, after: Items): Map<number, number> {
   return pairs;
 }
 
-function indexesBy(
-  items: Items,
-  markOf: (marks: Marks, at: number) => unknown,
+/** Groups the indexes of the items by their marks. Leaves out the items that have none. */
+export function indexesBy<Item extends object>(
+  items: readonly (Item | undefined)[],
+  markOf: (item: Item, at: number) => unknown,
 ): Map<unknown, number[]> {
   const groups = new Map<unknown, number[]>();
   for (const [at, item] of items.entries()) {

@@ -4,6 +4,8 @@
  * in the shape of the value that the program got. A write carries that tree over to the shape of the
  * new value, and puts the fields back.
  */
+import { type Traits, traitsOfItems } from "./item-traits.js";
+import { pairEditedItems } from "./pair-edited-items.js";
 import { type Marks, marksOf, mayBeSame, pairItems } from "./pair-items.js";
 
 /** The stripped fields of one object or array, and of everything inside it. */
@@ -14,6 +16,8 @@ interface Shadow {
   readonly inside: ReadonlyMap<string, Shadow>;
   /** Set for an array. */
   readonly length: number | undefined;
+  /** The items of an array as the program had them. Empty for an object. */
+  readonly items: readonly (Traits | undefined)[];
 }
 
 type Container = Record<string, unknown>;
@@ -80,12 +84,16 @@ export class UnseenFields {
         descend(name, name);
       }
     }
-    const shadow = { marks: marksOf(shape), fields, inside, length: lengthOf(shape) };
+    const items = Array.isArray(shape) ? traitsOfItems(shape) : [];
+    const shadow = { marks: marksOf(shape), fields, inside, length: lengthOf(shape), items };
     if (isAlike) this.#byObject.set(seen, shadow);
     return shadow;
   }
 
-  /** Returns the shadow of `given`, which takes the place of the value that `replaced` belongs to. */
+  /**
+   * Returns the shadow of `given`, which takes the place of the value that `replaced` belongs to.
+   * `onDoubt` is set if the program has made `given`, and `undefined` if the schema has.
+   */
   #carry(
     replaced: Shadow | undefined,
     given: Container,
@@ -95,8 +103,11 @@ export class UnseenFields {
     const known = this.#byObject.get(given) ?? replaced;
     const isAlike = (known?.length !== undefined) === Array.isArray(value);
     const shadow = isAlike ? known : undefined;
+    const items = Array.isArray(value) && onDoubt ? traitsOfItems(value) : [];
     const earlier =
-      shadow && Array.isArray(value) ? this.#itemsOf(shadow, value, onDoubt) : shadow?.inside;
+      shadow && Array.isArray(value)
+        ? this.#itemsOf(shadow, value, items, onDoubt)
+        : shadow?.inside;
     const inside = new Map<string, Shadow>();
     for (const [name, part] of Object.entries(value)) {
       if (!isContainer(part)) continue;
@@ -106,7 +117,7 @@ export class UnseenFields {
     }
     const isRemoved = (name: string) => Object.hasOwn(value, name) && value[name] === undefined;
     const fields = new Map([...(shadow?.fields ?? [])].filter(([name]) => !isRemoved(name)));
-    const carried = { marks: marksOf(value), fields, inside, length: lengthOf(value) };
+    const carried = { marks: marksOf(value), fields, inside, length: lengthOf(value), items };
     // A second write of the record must find this object among those of the first.
     if (this.#byObject.has(given)) this.#byObject.set(given, carried);
     return carried;
@@ -116,6 +127,7 @@ export class UnseenFields {
   #itemsOf(
     shadow: Shadow,
     items: readonly unknown[],
+    traits: readonly (Traits | undefined)[],
     onDoubt: (() => void) | undefined,
   ): Map<string, Shadow> {
     const stayed = new Set(items.map((item) => this.#byObject.get(item)));
@@ -125,10 +137,16 @@ export class UnseenFields {
     });
     const added = itemMarks(items.map((item) => (this.#byObject.has(item) ? undefined : item)));
     const found = new Map<string, Shadow>();
-    for (const [to, from] of pairItems(
-      gone.map((old) => old?.marks),
-      added,
-    )) {
+    const pairs = onDoubt
+      ? pairEditedItems(
+          { items: shadow.items, isOpen: (at) => gone[at] !== undefined },
+          { items: traits, isOpen: (at) => added[at] !== undefined },
+        )
+      : pairItems(
+          gone.map((old) => old?.marks),
+          added,
+        );
+    for (const [to, from] of pairs) {
       found.set(String(to), gone[from]!);
       gone[from] = added[to] = undefined;
     }
