@@ -27,6 +27,11 @@ export interface FollowerSetup {
   readonly onLiveChange: (isLive: boolean) => void;
   /** Called when the follower stops because of an error. */
   readonly onFailure: (error: unknown) => void;
+  /**
+   * Called instead of `onFailure` while a limit is exceeded. The follower then keeps its records,
+   * checks again after each delay, and calls `onChanges` once the keys fit.
+   */
+  readonly onOverLimit?: (error: EngineError) => void;
   /** Returns whether to retry after an error that would stop the follower. */
   readonly outlasts?: (error: unknown) => boolean;
   /** Called instead of `onFailure` when the engine is closed, which is a normal end. */
@@ -58,6 +63,8 @@ export class PrefixFollower {
   #mustRead = true;
   /** Whether the lack of a watch has been reported since the last watch was established. */
   #hasReported = false;
+  /** Set while a limit is exceeded. `keys` is the fingerprint of the keys that were last too large. */
+  #excess: { keys?: string } | undefined;
 
   constructor(setup: FollowerSetup) {
     this.#setup = setup;
@@ -90,12 +97,21 @@ export class PrefixFollower {
   async #run(): Promise<void> {
     while (!this.#isClosed) {
       try {
+        if (this.#excess !== undefined && !(await this.#readIfChanged(this.#excess))) {
+          await this.#pause();
+          continue;
+        }
         if (this.#mustRead) await this.#read();
         if (!this.#isClosed) await this.#watch();
       } catch (error) {
         if (this.#isClosed) return;
         this.#setup.onLiveChange(false);
-        if (isEngineError(error, "COMPACTED")) this.#mustRead = true;
+        const { onOverLimit } = this.#setup;
+        if (error instanceof LimitExceededError && onOverLimit !== undefined) {
+          this.#excess ??= {};
+          this.#mustRead = true;
+          onOverLimit(new EngineError("RATE_LIMITED", error.message));
+        } else if (isEngineError(error, "COMPACTED")) this.#mustRead = true;
         else if (!isPassing(error) && !this.#setup.outlasts?.(error)) return this.#fail(error);
         else if (!this.#mustRead && isEngineError(error, "RATE_LIMITED")) this.#lacksWatch(error);
         await this.#pause();
@@ -114,25 +130,52 @@ export class PrefixFollower {
   }
 
   /**
+   * Resolves to whether the records were read. Looks at the keys first, so that values that are too
+   * large are not loaded again and again.
+   */
+  async #readIfChanged(excess: { keys?: string }): Promise<boolean> {
+    const { ports, prefix, entriesMax } = this.#setup;
+    const options = { limit: pageLimit, keysOnly: true, signal: this.#closing.signal };
+    let [count, newest] = [0, 0];
+    for await (const page of ports.client.pages({ prefix }, options)) {
+      if (page.count > entriesMax) return false;
+      count += page.entries.length;
+      for (const { modRevision } of page.entries) newest = Math.max(newest, modRevision);
+    }
+    const keys = `${count} up to ${newest}`;
+    if (keys === excess.keys) return false;
+    try {
+      await this.#read();
+    } catch (error) {
+      if (error instanceof LimitExceededError) excess.keys = keys;
+      throw error;
+    }
+    this.#excess = undefined;
+    return true;
+  }
+
+  /**
    * Reads all records at one revision. The read is linearizable, so the state never moves backward.
    */
   async #read(): Promise<void> {
     const { ports, prefix, entriesMax } = this.#setup;
     const records = new Map<string, KeyRecord>();
-    let revision = 0;
+    let [revision, bytes] = [0, 0];
     const options = { limit: pageLimit, consistency: "linearizable" } as const;
     const { signal } = this.#closing;
     for await (const page of ports.client.pages({ prefix }, { ...options, signal })) {
       if (this.#isClosed) return;
       if (page.count > entriesMax) throw this.#limitExceeded(`${page.count} keys`);
       revision = page.revision;
-      for (const record of page.entries) records.set(keyString(record.key), record);
+      for (const record of page.entries) {
+        records.set(keyString(record.key), record);
+        bytes += sizeOf(record);
+      }
+      this.#checkSize(records.size, bytes);
     }
     const changes = differences(this.#records, records);
     this.#records = records;
-    this.#bytes = 0;
-    for (const record of records.values()) this.#bytes += sizeOf(record);
-    this.#checkSize();
+    this.#bytes = bytes;
     this.#revision = revision;
     this.#mustRead = false;
     this.#setup.onChanges(changes, revision);
@@ -171,22 +214,28 @@ export class PrefixFollower {
     for (const event of events) {
       const after = event.kind === "put" ? event.record : undefined;
       const key = keyString(event.kind === "put" ? event.record.key : event.key);
-      const before = this.#records.get(key);
-      this.#bytes += sizeOf(after) - sizeOf(before);
-      if (after === undefined) this.#records.delete(key);
-      else this.#records.set(key, after);
-      const earlier = changes.get(key);
-      changes.set(key, { key, before: earlier === undefined ? before : earlier.before, after });
+      changes.set(key, { key, before: this.#records.get(key), after });
     }
+    let [count, bytes] = [this.#records.size, this.#bytes];
+    for (const { before, after } of changes.values()) {
+      count += Number(after !== undefined) - Number(before !== undefined);
+      bytes += sizeOf(after) - sizeOf(before);
+    }
+    // The records must stay as they were last reported, because the next read is compared with them.
+    this.#checkSize(count, bytes);
+    for (const event of events) {
+      if (event.kind === "put") this.#records.set(keyString(event.record.key), event.record);
+      else this.#records.delete(keyString(event.key));
+    }
+    this.#bytes = bytes;
     this.#revision = revision;
-    this.#checkSize();
     this.#setup.onChanges([...changes.values()], revision);
   }
 
-  #checkSize(): void {
+  #checkSize(count: number, bytes: number): void {
     const { entriesMax, bytesMax } = this.#setup;
-    if (this.#records.size > entriesMax) throw this.#limitExceeded(`${this.#records.size} keys`);
-    if (this.#bytes > bytesMax) throw this.#limitExceeded(`${this.#bytes} bytes`);
+    if (count > entriesMax) throw this.#limitExceeded(`${count} keys`);
+    if (bytes > bytesMax) throw this.#limitExceeded(`${bytes} bytes`);
   }
 
   #limitExceeded(what: string): LimitExceededError {

@@ -250,6 +250,40 @@ describe("a live map", () => {
     expect((await failure(narrow.ready())).message).toMatch(/12 bytes .* bytesMax = 11/);
   });
 
+  it.each([{ entriesMax: 2 }, { bytesMax: 10 }])(
+    "recovers once it is within %j again, with the changes that it has missed",
+    async (limit) => {
+      const small = await ready(map<number>(client, "n/", limit));
+      await done(small.set("a", 1));
+      await done(small.set("b", 1));
+      const put = (key: string) => ({ kind: "put", key, value: "2" }) as const;
+      await done(other.txn().then(put("n/a"), put("n/c")).commit());
+      const late = map<number>(other, "n/", limit);
+      await bed.clock.advance(60_000);
+      expect([small.state, late.state]).toEqual(["failed", "failed"]);
+      expect(() => small.get("a")).toThrow(expect.objectContaining({ code: "RATE_LIMITED" }));
+      await done(small.delete("b"));
+      await bed.clock.advance(6_000);
+      for (const one of [small, late]) {
+        expect([one.state, Object.fromEntries(one)]).toEqual(["live", { a: 2, c: 2 }]);
+      }
+      const reader = small.changes();
+      await done(small.set("a", 3));
+      expect((await done(reader.next())).value?.changes).toMatchObject([{ key: "a", value: 3 }]);
+    },
+  );
+
+  it("recovers when a value shrinks, and stops checking when it is closed", async () => {
+    await done(other.put("n/a", "123456789"));
+    const open = () => map<number>(client, "n/", { bytesMax: 10 });
+    const [kept, closed] = [open(), open()];
+    await bed.clock.advance(20_000);
+    await closed.close();
+    await done(other.put("n/a", "1"));
+    await bed.clock.advance(6_000);
+    expect([kept.get("a"), closed.state, client.watches]).toEqual([1, "closed", 1]);
+  });
+
   it("refuses a set beyond its limits without storing it, even if processes race", async () => {
     const open = (by: BedClient) => ready(map<string>(by, "n/", { entriesMax: 2, bytesMax: 40 }));
     const [mine, theirs] = [await open(client), await open(other)];

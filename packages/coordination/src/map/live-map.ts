@@ -23,7 +23,8 @@ import { MapWriter } from "./map-writer.js";
 /**
  * The state of a map: `loading` until the first read completes, `live` while it follows the store,
  * `stale` while it shows older data and keeps trying to reconnect, `closed` after it was closed, or
- * `failed` after an unrecoverable error.
+ * `failed` after an unrecoverable error or while its keys exceed `entriesMax` or `bytesMax`. Such a
+ * map is `live` again within about five seconds after they fit.
  */
 export type MapState = "loading" | "live" | "stale" | "closed" | "failed";
 
@@ -75,6 +76,8 @@ export class LiveMap<T> implements AsyncDisposable {
   #state: MapState = "loading";
   #revision = 0;
   #end: { readonly error: unknown } | undefined;
+  /** Set while the keys exceed a limit. Calls fail as after `#end`, but the map can recover. */
+  #excess: { readonly error: EngineError } | undefined;
   #sorted: readonly string[] | undefined;
 
   /** Use `map` instead of calling the constructor. */
@@ -117,6 +120,7 @@ export class LiveMap<T> implements AsyncDisposable {
       onChanges: (changes, revision) => this.#applyChanges(changes, revision),
       onLiveChange: (isLive) => this.#setLive(isLive),
       onFailure: (error) => this.#finish("failed", error),
+      onOverLimit: (error) => this.#suspend(error),
       onEngineClose: () => this.#finish("closed", undefined),
     });
     const isLive = (): boolean => this.#state === "live";
@@ -151,8 +155,9 @@ export class LiveMap<T> implements AsyncDisposable {
   /**
    * Returns the value of a key, or `undefined` if it has none.
    *
-   * @throws EngineError `INVALID_REQUEST` before the map is ready, `CLOSED` after it is closed, or
-   *   the error that stopped it. All other reads throw the same errors.
+   * @throws EngineError `INVALID_REQUEST` before the map is ready, `CLOSED` after it is closed,
+   *   `RATE_LIMITED` while it exceeds its limits, or the error that stopped it. All other reads
+   *   throw the same errors.
    */
   get(key: string): T | undefined {
     this.#assertReadable();
@@ -219,7 +224,7 @@ export class LiveMap<T> implements AsyncDisposable {
 
   /**
    * Deletes a key from the cluster and resolves to whether it existed. Rejects like `set`. It also
-   * works on a failed map, so that you can make room and then open a new one.
+   * works on a failed map, so that you can bring it back within its limits.
    */
   async delete(key: string, options: MapWriteOptions = {}): Promise<boolean> {
     MAP_CALLS.delete(options);
@@ -243,8 +248,8 @@ export class LiveMap<T> implements AsyncDisposable {
    * Returns a single-consumer stream of all changes after the map's current state. If the map is
    * not ready yet, the initial state arrives as changes.
    *
-   * @throws EngineError `RATE_LIMITED` if the map already has 10,000 streams. An error that stops
-   *   the map is thrown by the iteration.
+   * @throws EngineError `RATE_LIMITED` if the map already has 10,000 streams. An error that makes
+   *   the map fail is thrown by the iteration. If the map recovers, open a new stream.
    */
   changes({
     signal,
@@ -258,7 +263,7 @@ export class LiveMap<T> implements AsyncDisposable {
         return map.#revision;
       },
       get end() {
-        return map.#end;
+        return map.#end ?? map.#excess;
       },
       held: (key: string) => map.#shown.get(key),
     };
@@ -291,7 +296,8 @@ export class LiveMap<T> implements AsyncDisposable {
   #applyChanges(changes: readonly RecordChange[], revision: number): void {
     for (const { before, after } of changes) this.#apply(before, after);
     this.#revision = revision;
-    if (this.#state === "loading") this.#state = "live";
+    if (this.#state === "loading" || this.#excess !== undefined) this.#state = "live";
+    this.#excess = undefined;
     this.#wakeAll();
   }
 
@@ -350,9 +356,16 @@ export class LiveMap<T> implements AsyncDisposable {
     if (this.#state === "live" || this.#state === "stale") this.#state = isLive ? "live" : "stale";
   }
 
+  #suspend(error: EngineError): void {
+    this.#excess = { error };
+    this.#state = "failed";
+    this.#wakeAll();
+  }
+
   #finish(state: "closed" | "failed", error: unknown): void {
     if (this.#end !== undefined) return;
     this.#end = { error };
+    this.#excess = undefined;
     this.#state = state;
     this.#follower?.close();
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
@@ -361,7 +374,7 @@ export class LiveMap<T> implements AsyncDisposable {
 
   #wakeAll(): void {
     for (const wait of this.#waits) {
-      if (this.#end !== undefined) wait.reject(this.#endError());
+      if (this.#end ?? this.#excess) wait.reject(this.#endError());
       else if (wait.isOver()) wait.resolve();
     }
     for (const reader of this.#readers) reader.notify();
@@ -382,7 +395,7 @@ export class LiveMap<T> implements AsyncDisposable {
     try {
       await abortable(shown, bounds.signal);
     } catch (error) {
-      throw error === this.#end?.error ? restacked(error) : bounds.trace(error);
+      throw error === (this.#end ?? this.#excess)?.error ? restacked(error) : bounds.trace(error);
     } finally {
       release?.();
       bounds.release();
@@ -449,11 +462,14 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   #assertOpen(): void {
-    if (this.#end !== undefined) throw restacked(this.#endError());
+    if (this.#end ?? this.#excess) throw restacked(this.#endError());
   }
 
   #endError(): unknown {
-    return this.#end?.error ?? new EngineError("CLOSED", `the map of ${this.prefix} is closed`);
+    return (
+      (this.#end ?? this.#excess)?.error ??
+      new EngineError("CLOSED", `the map of ${this.prefix} is closed`)
+    );
   }
 
   #assertCapacity(listeners: ReadonlySet<unknown>): void {

@@ -32,13 +32,14 @@ export interface MapOptions<T> {
   readonly onInvalid?: (entry: InvalidEntry) => void;
   /**
    * Maximum number of keys under the prefix. `set` refuses to add more. If other writes do, the map
-   * fails with `RATE_LIMITED` rather than show a misleading subset.
+   * fails with `RATE_LIMITED` rather than show a misleading subset, until enough keys are deleted.
    * @defaultValue 10000
    */
   readonly entriesMax?: number;
   /**
    * Maximum total size of all keys and values, in bytes. `set` refuses a value that does not fit
-   * next to those that this map shows. If the limit is exceeded anyway, the map fails.
+   * next to those that this map shows. If the limit is exceeded anyway, the map fails until
+   * the keys and values fit again.
    * @defaultValue 67108864 (64 MiB)
    */
   readonly bytesMax?: number;
