@@ -141,12 +141,25 @@ export class Entries {
     for await (const [name] of this.#listHashed(base)) await this.delete(name);
   }
 
-  /** Returns the name that `key` had at `revision`, or `undefined` if it is not in this store. */
-  async nameAt(key: Uint8Array, revision: number): Promise<string | undefined> {
+  /** Returns the name that `key` has, or had at `revision`. `undefined` if it is not in this store. */
+  async nameAt(key: Uint8Array, revision?: number): Promise<string | undefined> {
     const hashed = hashedPrefix(this.#claim.prefix);
     if (compareBytes(key.subarray(0, hashed.length), hashed) !== 0) return this.#plainNameOf(key);
-    const { entries } = await this.#client.range(key, { revision });
+    const { entries } = await this.#client.range(key, revision === undefined ? {} : { revision });
     return entries[0] && hashedEntry(entries[0].value)[0];
+  }
+
+  /** Yields the names of the entries whose last write has a revision in the given range. */
+  async *namesWritten(range: { after: number; upTo: number }): AsyncGenerator<string, undefined> {
+    // A fixed revision could leave the history during the listing.
+    const options = { limit: pageKeys, keysOnly: true, sameRevision: false };
+    for await (const { entries } of this.#client.pages({ prefix: this.prefix }, options)) {
+      for (const { key, modRevision } of entries) {
+        if (modRevision <= range.after || modRevision > range.upTo) continue;
+        const name = await this.nameAt(key);
+        if (name !== undefined) yield name;
+      }
+    }
   }
 
   async #exists(key: Bytes): Promise<boolean> {

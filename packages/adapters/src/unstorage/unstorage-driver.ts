@@ -1,10 +1,10 @@
-import type { EngineClient, Watch } from "@d-engine/client";
+import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError } from "@d-engine/core";
 import { Entries } from "../entries.js";
 import { claimPrefix } from "../prefix-claims.js";
-import { warn } from "../warn.js";
+import { followEntries } from "./follow-entries.js";
 
 type ChangeListener = (event: "update" | "remove", key: string) => unknown;
 
@@ -120,7 +120,7 @@ function newDriver(client: EngineClient, options: UnstorageDriverOptions): Unsto
       const { signal } = stop;
       watches.add(stop);
       try {
-        await follow(client.watch({ prefix }, { signal }), entries, listener, signal);
+        await followEntries({ client, entries, listener, signal });
       } catch (error) {
         watches.delete(stop);
         // `dispose` may end a watch that is not ready yet.
@@ -146,36 +146,4 @@ function endOf(ttl: unknown): number {
     throw new EngineError("INVALID_REQUEST", message);
   }
   return seconds === 0 ? Number.POSITIVE_INFINITY : Date.now() + seconds * 1000;
-}
-
-/** Resolves once the watch is established, so that no later change is missed. */
-async function follow(
-  watch: Watch,
-  entries: Entries,
-  listener: ChangeListener,
-  signal: AbortSignal,
-): Promise<void> {
-  await watch.ready();
-  const deliver = async (): Promise<void> => {
-    for await (const { events } of watch) {
-      for (const event of events) {
-        const isPut = event.kind === "put";
-        const key = isPut
-          ? await entries.nameAt(event.record.key, event.revision)
-          : await entries.nameAt(event.key, event.revision - 1);
-        if (key === undefined || signal.aborted) continue;
-        try {
-          listener(isPut ? "update" : "remove", key);
-        } catch (error) {
-          // One failing listener call must not drop the remaining events.
-          warn("an unstorage watch listener threw", error);
-        }
-      }
-    }
-  };
-  deliver().catch((error: unknown) => {
-    if (signal.aborted || isEngineError(error, "CLOSED")) return;
-    // unstorage has no way to report a failed watch, so emit a warning.
-    warn("an unstorage watch failed and will report no more changes", error);
-  });
 }
