@@ -3,6 +3,7 @@ import fc from "fast-check";
 import Keyv from "keyv";
 import Keyv6 from "keyv-6";
 import * as vitest from "vitest";
+import { EmbeddedEngine } from "../../../d-engine/src/index.js";
 import {
   centuryMs,
   collectWarnings,
@@ -66,6 +67,43 @@ describe.each([
     cache.on("error", (error: Error) => void errors.push(error));
     expect(await cache.set("k", "x".repeat(2 ** 20))).toBe(false);
     expect(errors.map(String)).toEqual([expect.stringMatching(/valueBytesMax = 1048576/)]);
+  });
+
+  it("forgets the old value if the new one is too large", async () => {
+    const cache = new Cache({ store: store() }).on("error", () => undefined);
+    await cache.set("report", "old");
+    expect(await cache.set("report", "x".repeat(2 ** 20))).toBe(false);
+    expect(await cache.get("report")).toBeUndefined();
+  });
+});
+
+describe("a set that the store refuses", () => {
+  const large = "x".repeat(2 ** 20 + 1);
+
+  it("is a miss in cache-manager, even without a key prefix", async () => {
+    const store = keyvStore(client, { prefix: engine.newPrefix() });
+    const cache = createCache({ stores: [new Keyv({ store, useKeyPrefix: false })] });
+    await cache.set("report", "old");
+    await cache.set("report", large);
+    expect(await cache.get("report")).toBeUndefined();
+  });
+
+  it("does not remove the value of a later set", async () => {
+    const store = keyvStore(client, { prefix: engine.newPrefix() });
+    await Promise.allSettled([store.set("k", large), store.set("k", "later")]);
+    expect(await store.get("k")).toBe("later");
+  });
+
+  it("removes the old value from a full store", async () => {
+    await using full = await EmbeddedEngine.startInMemory({ storeBytesMax: 2 ** 20 });
+    const store = keyvStore(full.client());
+    await store.set("k", "old");
+    const fill = async () => {
+      for (let at = 0; at < 100; at++) await store.set(`other ${at}`, "x".repeat(500_000));
+    };
+    await expect(fill()).rejects.toMatchObject({ code: "DISK_FULL" });
+    await expect(store.set("k", "x".repeat(900_000))).rejects.toMatchObject({ code: "DISK_FULL" });
+    expect(await store.get("k")).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import type { EngineClient } from "@d-engine/client";
 import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { isClient, streams, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import { Entries } from "../entries.js";
 import { claimPrefix, type PrefixClaim } from "../prefix-claims.js";
 import { warn } from "../warn.js";
@@ -20,7 +20,12 @@ export interface KeyvStore extends EventEmitter {
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
   /** Returns whether the key exists. */
   has(key: string): Promise<boolean>;
-  /** Sets a key. If `ttl` is given, the key expires after that many milliseconds. */
+  /**
+   * Sets a key. If `ttl` is given, the key expires after that many milliseconds.
+   *
+   * @throws EngineError `INVALID_REQUEST` if the value is too large, or `DISK_FULL` if the store is
+   *   full. The key's old value is then deleted, so that the next read is a miss.
+   */
   set(key: string, value: unknown, ttl?: number): Promise<boolean>;
   /** Deletes a key and resolves to whether it existed. */
   delete(key: string): Promise<boolean>;
@@ -86,6 +91,8 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
   /** Every namespace that the store has had, since an earlier Keyv may still be using it. */
   readonly #namespaces = new Map<string, Entries>();
   readonly #whole: Entries;
+  /** The latest `set` of each key, while it is in flight. */
+  readonly #latestSets = new Map<string, Promise<void>>();
   #namespace: string | undefined;
 
   constructor(client: EngineClient, prefix: string) {
@@ -143,9 +150,21 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
     // Keyv still returns a value in the millisecond in which it expires.
     const endsMs = Number.isFinite(ttl) ? Date.now() + Number(ttl) + 1 : Number.POSITIVE_INFINITY;
     const entries = this.#entriesOf(key);
-    if (entries.isInScope(key)) await entries.set(key, value, endsMs);
-    else await this.#unprefixed.set(entries, key, value, endsMs);
-    return true;
+    const write = entries.isInScope(key)
+      ? entries.set(key, value, endsMs)
+      : this.#unprefixed.set(entries, key, value, endsMs);
+    this.#latestSets.set(key, write);
+    try {
+      await write;
+      return true;
+    } catch (error) {
+      // Keyv does not pass the error to its caller, who would go on reading the old value.
+      // After a later `set`, the delete would remove that call's value instead.
+      if (refusesValue(error) && this.#latestSets.get(key) === write) await this.#forget(key);
+      throw error;
+    } finally {
+      if (this.#latestSets.get(key) === write) this.#latestSets.delete(key);
+    }
   }
 
   async delete(key: string): Promise<boolean> {
@@ -165,6 +184,17 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
     yield* entries?.list() ?? this.#whole.list(namespace ? `${namespace}:` : "");
   }
 
+  async #forget(key: string): Promise<void> {
+    try {
+      await this.delete(key);
+    } catch (error) {
+      warn(
+        "a Keyv entry may keep its old value, because both its set and its delete failed",
+        error,
+      );
+    }
+  }
+
   #current(): Entries {
     const entries = this.#namespace ? this.#namespaces.get(this.#namespace) : undefined;
     if (entries === undefined) this.#unprefixed.giveUpOldKeys();
@@ -176,6 +206,11 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
     if (current.isInScope(key)) return current;
     return [...this.#namespaces.values()].find((entries) => entries.isInScope(key)) ?? current;
   }
+}
+
+/** Whether the store has refused the value itself, and would still accept a delete. */
+function refusesValue(error: unknown): boolean {
+  return isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "DISK_FULL");
 }
 
 /** Keyv's own serializer writes the expiry time last, so the value need not be parsed. */
