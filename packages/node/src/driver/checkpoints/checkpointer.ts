@@ -38,6 +38,10 @@ const idleReplayMs = 40;
 /** An idle node also takes one if this share of `changedBytesMax` has changed or been freed, or this many bytes. */
 const idleChanged = { share: 1 / 16, bytes: 2 * 2 ** 20 };
 const idleEveryMs = 10_000;
+/** A run shorter than this may not have given the cleaner enough time, so it cleans when it stops. */
+const shortRunMs = 60_000;
+/** Bounds that cleaning. Each round writes about one file, and none begins after `ms`. */
+const stopCleaningMax = { rounds: 4, ms: 1_000 };
 
 /**
  * Writes checkpoints, cleans sparse files and deletes unused ones, one task at a time
@@ -48,6 +52,7 @@ export class Checkpointer {
   readonly #writer: CheckpointWriter;
   readonly #backOff: Cooldown;
   readonly #pressure: DiskPressure;
+  readonly #startedMs: number;
   #task: Promise<void> | undefined;
   #isRootless = false;
   /** The last failure, until pages have been written again. */
@@ -78,6 +83,7 @@ export class Checkpointer {
     this.#writer = new CheckpointWriter(setup);
     this.#backOff = new Cooldown(setup.clock);
     this.#pressure = new DiskPressure(setup);
+    this.#startedMs = setup.clock.nowMs();
     this.#tickedIndex = setup.stateMachine.lastApplied;
   }
 
@@ -207,16 +213,43 @@ export class Checkpointer {
 
   /** Resolves once no file is in use. After a clean stop, the next start has little to replay. */
   async close(isClean: boolean): Promise<void> {
-    const { pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
+    const { pages, budget, clock, isWithinEntry, skipsMaintenance } = this.#setup;
+    const wasShort = clock.nowMs() - this.#startedMs < shortRunMs;
     this.#isClosed = true;
     this.#callers?.reject(closing());
     if (!isClean) this.#writer.abandon();
     await this.#task;
     if (!isClean || skipsMaintenance || !pages.isConverted || isWithinEntry()) return;
-    if (budget.replayMs < idleReplayMs && !this.#isWanted && !this.#hasLoosePages) return;
-    await this.#checkpoint()
-      .then(() => this.#sweep())
-      .catch((error: unknown) => this.#failed(error));
+    try {
+      if (budget.replayMs >= idleReplayMs || this.#isWanted || this.#hasLoosePages) {
+        await this.#checkpoint();
+        await this.#sweep();
+      }
+      const mayClean = this.#failure === undefined && !this.#pressure.isFull;
+      if (wasShort && mayClean) await this.#cleanBeforeStop();
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  /** Without this, each run of a script would add a file, and no run would last until one is cleaned. */
+  async #cleanBeforeStop(): Promise<void> {
+    const { state, clock, counters } = this.#setup;
+    const endMs = clock.nowMs() + stopCleaningMax.ms;
+    for (let round = 0; round < stopCleaningMax.rounds && clock.nowMs() < endMs; round++) {
+      if (this.#cleaning === undefined) this.#clean("idle", state.changedBytesMax);
+      const steps = this.#cleaning;
+      if (steps === undefined) return;
+      const pacer = new Pacer(clock);
+      while (this.#cleaning !== undefined && state.changedBytes < state.changedBytesMax) {
+        if (pacer.spent) await pacer.turn();
+        if (steps.next().done !== true) continue;
+        this.#cleaning = undefined;
+        counters.pageCleanings += 1;
+      }
+      await this.#checkpoint();
+      await this.#sweep();
+    }
   }
 
   #nextTask(): Promise<void> | undefined {
@@ -284,11 +317,12 @@ export class Checkpointer {
     this.#clean(effort);
   }
 
-  #clean(effort: CleaningEffort): void {
+  #clean(effort: CleaningEffort, bytesMax = Number.POSITIVE_INFINITY): void {
     const { state, pages } = this.#setup;
     if (pages.bytes === 0) return;
     // The files are deleted only when the pass is done, so their live pages must fit beside them.
-    this.#cleaning = state.clean(effort, (pages.freeBytes() ?? Number.POSITIVE_INFINITY) / 2);
+    const freeBytes = pages.freeBytes() ?? Number.POSITIVE_INFINITY;
+    this.#cleaning = state.clean(effort, Math.min(bytesMax, freeBytes / 2));
   }
 
   async #cleanSlice(steps: Iterator<void>): Promise<void> {
