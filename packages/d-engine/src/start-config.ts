@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { EngineError } from "@d-engine/client";
 import { nearest, shownArgument } from "@d-engine/client/internal";
 import { checkTypedPath } from "@d-engine/platform/internal";
+import { warnOfGarbledNames } from "./variable-names.js";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */
 export type StartArgument<Config> =
@@ -21,6 +22,7 @@ export function startConfigOf<Config extends { readonly dataDir: string }>(
   config: StartArgument<Config>,
   settings?: Omit<Config, "dataDir">,
 ): Config {
+  warnOfGarbledNames(process.env);
   const given =
     typeof config === "string" || isUrl(config) ? { ...settings, dataDir: config } : config;
   const dataDir: unknown = given?.dataDir;

@@ -92,3 +92,18 @@ it("runs an in-memory engine in a process that may not write files", () => {
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   expect({ stdout, stderr }).toEqual({ stdout: "99\n", stderr: "" });
 });
+
+it("warns once of a backup variable whose name a .env file has garbled", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => {
+    warn.mockRestore();
+    vi.unstubAllEnvs();
+  });
+  for (const name of ["\ufeffSHOP_BACKUP_TO", "\nD_ENGINE__BACKUP__KEY", "\tSHOP_PORT"]) {
+    vi.stubEnv(name, "made-up");
+  }
+  for (const _ of [1, 2]) startConfigOf("./data");
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining("SHOP_BACKUP_TO is not set"), { code: "D_ENGINE_ENVIRONMENT" }],
+  ]);
+});

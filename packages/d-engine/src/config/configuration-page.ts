@@ -65,6 +65,10 @@ A node does not start if its file has an unknown key, a duplicate key or an inva
 problem. Empty variables are ignored. Relative paths are resolved against the working directory, and the data directory
 may also be a \`file://\` URL. In flags and variables, settings that end in \`_ms\` also take a unit: \`500ms\`, \`30s\`,
 \`5m\`, \`2h\` or \`1d\`.
+
+Node.js's \`--env-file\` can leave a byte order mark or whitespace in a variable's name. \`loadConfig\` and \`d-engine start\`
+read such a variable all the same. Your own code and the S3 client do not, so an engine warns of such a name if it starts
+with \`AWS_\` or contains \`BACKUP\`.
 `;
 
 /** The sections that a reader with one machine needs. The others follow in the order of the table. */

@@ -1,3 +1,4 @@
+import { withIntendedNames } from "../variable-names.js";
 import { findKey } from "./find-key.js";
 import type { Given } from "./given.js";
 
@@ -14,7 +15,7 @@ const UPSTREAM_PREFIX = "RAFT__";
  * with it the leading `raft` section is optional. Empty variables are ignored.
  */
 export function readEnvironment(environment: Environment): Given[] {
-  return Object.entries(environment).flatMap(([name, raw]) => {
+  return Object.entries(withIntendedNames(environment)).flatMap(([name, raw]) => {
     if (raw === undefined || raw === "") return [];
     const path = pathOf(name);
     if (path === undefined) return [];

@@ -19,6 +19,30 @@ describe("loadConfig", () => {
     expect(loadConfig()).toEqual({ dataDir: "./data" });
   });
 
+  // Node.js 20 gives these names for the lines of a file in `--env-file`.
+  it.each([
+    { name: "a byte order mark", before: "\ufeff" },
+    { name: "a tab", before: "\t" },
+    { name: "a line of spaces", before: "\n" },
+    { name: "a mark and a comment", before: "\ufeff# backups\n" },
+    { name: "a line of spaces and export", before: "\nexport " },
+  ])("reads a variable after $name", ({ before }) => {
+    const environment = {
+      [`${before}D_ENGINE__BACKUP__TO`]: "s3://vault/shop",
+      [`${before}CONFIG_PATH`]: file,
+    };
+    expect(loadConfig({ environment })).toMatchObject({ backupTo: "s3://vault/shop", nodeId: 7 });
+  });
+
+  it("prefers a variable with the exact name, and ignores one that is commented out", () => {
+    const environment = {
+      D_ENGINE__CLUSTER__NODE_ID: "8",
+      "\ufeffD_ENGINE__CLUSTER__NODE_ID": "9",
+      "\ufeff# D_ENGINE__BACKUP__TO": "s3://vault/shop",
+    };
+    expect(loadConfig({ environment })).toEqual({ dataDir: "./data", nodeId: 8 });
+  });
+
   it("returns the explicit settings, with later sources overriding earlier ones", () => {
     const environment = { D_ENGINE__CLUSTER__NODE_ID: "8", CONFIG_PATH: file, HOME: "/" };
     expect(loadConfig({ file })).toEqual({

@@ -2,6 +2,7 @@ import { declareOptions, isAnything, isText } from "@d-engine/client/internal";
 import { ownNodeId } from "@d-engine/server";
 import type { LogLevel } from "../cli/log-levels.js";
 import type { EngineConfig } from "../embedded-engine.js";
+import { withIntendedNames } from "../variable-names.js";
 import { type Environment, readEnvironment } from "./environment.js";
 import { readFlags, readOptions } from "./named-values.js";
 import { resolveConfig, type SourcedValues } from "./resolve-config.js";
@@ -71,7 +72,7 @@ export function resolveCommandConfig(sources: CommandSources): SourcedValues {
 
 /** Returns the path of the configuration file, if any. */
 export function configFile({ file, environment = {} }: LoadConfigOptions): string | undefined {
-  return file ?? (environment.CONFIG_PATH || undefined);
+  return file ?? (withIntendedNames(environment).CONFIG_PATH || undefined);
 }
 
 function resolveSources(
