@@ -2,16 +2,17 @@ import type { KeyRange, KvOperations, RangeOptions } from "@d-engine/client";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type KeyOptions, selectionOf } from "./key-options.js";
+import { printJsonPages, printPages } from "./print-pages.js";
 import { type RangeShapeOptions, rangeShapeOf } from "./range-options.js";
 import { consistencyOption, type ReadCommandOptions } from "./read-options.js";
-import { jsonRange, recordLine } from "./record-output.js";
+import { jsonRecord, recordLine } from "./record-output.js";
 
 export interface PrintRangeOptions extends ReadCommandOptions, KeyOptions, RangeShapeOptions {
   readonly rev?: number;
   readonly json: boolean;
 }
 
-/** Prints a range at one revision, in pages or as one JSON object. The range may be empty. */
+/** Prints a range at one revision, page by page, as lines or as one JSON object. The range may be empty. */
 export async function printRange(
   client: Pick<KvOperations, "range" | "pages">,
   key: string,
@@ -30,13 +31,12 @@ export async function printRange(
     io.out(json ? `${JSON.stringify({ revision, count })}\n` : `${count}\n`);
     return EXIT.ok;
   }
-  const parts: KeyRange[] = [];
-  for await (const page of limited(client.pages(selection, read), options.limit)) {
-    if (json) parts.push(page);
-    else for (const record of page.entries) io.out(recordLine(record, keysOnly));
-    await io.flushed();
-  }
-  if (json) io.out(`${JSON.stringify(jsonRange(joined(parts), keysOnly))}\n`);
+  const pages = limited(client.pages(selection, read), options.limit);
+  if (json) {
+    const head = ({ revision, count }: KeyRange) => ({ revision, count });
+    const tail = ({ more }: KeyRange) => ({ more });
+    await printJsonPages(pages, { head, tail, entry: (one) => jsonRecord(one, keysOnly) }, io);
+  } else await printPages(pages, (record) => recordLine(record, keysOnly), io);
   return EXIT.ok;
 }
 
@@ -53,12 +53,3 @@ async function* limited(
     if (left === 0) return;
   }
 }
-
-function joined(parts: readonly KeyRange[]): KeyRange {
-  const [first] = parts;
-  const last = parts.at(-1);
-  if (first === undefined || last === undefined) return nothing;
-  return { ...first, more: last.more, entries: parts.flatMap(({ entries }) => entries) };
-}
-
-const nothing: KeyRange = { entries: [], count: 0, more: false, revision: 0 };

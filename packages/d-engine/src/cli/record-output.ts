@@ -1,8 +1,8 @@
-import type { KeyRange, KeyRecord } from "@d-engine/client";
+import type { KeyRange, KeyRecord, KeyValue } from "@d-engine/client";
 import { escaped, jsonBytes } from "./printable.js";
 
 /** Formats a key and its value as one unambiguous line. */
-export function recordLine({ key, value }: KeyRecord, keysOnly: boolean): string {
+export function recordLine({ key, value }: KeyValue, keysOnly: boolean): string {
   return keysOnly ? `${escaped(key)}\n` : `${escaped(key)}\t${escaped(value)}\n`;
 }
 

@@ -1,13 +1,17 @@
+import type { EngineClient, KeyValue, ScanResult } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
-import { escaped, jsonBytes } from "../printable.js";
+import { printJsonPages, printPages } from "../print-pages.js";
+import { jsonBytes } from "../printable.js";
 import {
   addConsistencyOption,
   consistencyOption,
   type ReadCommandOptions,
 } from "../read-options.js";
+import { recordLine } from "../record-output.js";
 import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
 
 interface ScanCommandOptions extends RemoteOptions, ReadCommandOptions {
@@ -37,19 +41,34 @@ export function addScanCommand(program: Command, io: CliIo, finish: Finish): voi
 }
 
 async function scan(prefix: string, options: ScanCommandOptions, io: CliIo): Promise<ExitCode> {
-  const { entries, revision } = await withClient(options, (client) =>
-    client.scanPrefix(prefix, consistencyOption(options)),
-  );
-  if (options.json) {
-    const shown = entries.map(({ key, value }) => ({
+  const { keysOnly } = options;
+  await withClient(options, (client) => {
+    const pages = pagesOf(client, prefix, options);
+    if (!options.json) return printPages(pages, (one) => recordLine(one, keysOnly), io);
+    const entry = ({ key, value }: KeyValue) => ({
       ...jsonBytes("key", key),
-      ...(options.keysOnly ? {} : jsonBytes("value", value)),
-    }));
-    io.out(`${JSON.stringify({ revision, entries: shown })}\n`);
-  } else {
-    for (const { key, value } of entries) {
-      io.out(options.keysOnly ? `${escaped(key)}\n` : `${escaped(key)}\t${escaped(value)}\n`);
-    }
-  }
+      ...(keysOnly ? {} : jsonBytes("value", value)),
+    });
+    return printJsonPages(pages, { head: ({ revision }) => ({ revision }), entry }, io);
+  });
   return EXIT.ok;
+}
+
+async function* pagesOf(
+  client: EngineClient,
+  prefix: string,
+  options: ScanCommandOptions,
+): AsyncGenerator<ScanResult> {
+  const read = consistencyOption(options);
+  let hasBegun = false;
+  try {
+    for await (const page of client.pages({ prefix }, { ...read, keysOnly: options.keysOnly })) {
+      hasBegun = true;
+      yield page;
+    }
+  } catch (error) {
+    // A server of d-engine for Rust has no ranges.
+    if (hasBegun || !isEngineError(error, "UNIMPLEMENTED")) throw error;
+    yield await client.scanPrefix(prefix, read);
+  }
 }
