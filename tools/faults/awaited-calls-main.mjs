@@ -219,7 +219,7 @@ function listFunctions() {
     if (/^[a-z]/.test(name) && typeof value === "function" && !known.has(name)) unlisted.push(name);
   }
   const started =
-    "asText isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup nodeFileStorage openFileStorage";
+    "asText isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup exportKeys importKeys nodeFileStorage openFileStorage";
   for (const [name, value] of Object.entries(engines)) {
     const isListed = started.split(" ").includes(name) || /^[A-Z]/.test(name);
     if (typeof value === "function" && !isListed) unlisted.push(name);

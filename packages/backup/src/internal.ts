@@ -42,6 +42,7 @@ export { runSteps } from "./format/offline-pages.js";
 export { readSnapshot, type SnapshotPieces } from "./format/read-snapshot.js";
 export { readSnapshotHead } from "./format/snapshot-head.js";
 export { type OfflineState, snapshotPieces } from "./format/snapshot-pieces.js";
+export { type BackupPoint, backupSnapshot } from "./restore/backup-snapshot.js";
 export { type CheckedLatest, checkLatest } from "./restore/check-latest.js";
 export { laterWrites } from "./restore/later-writes.js";
 export { type LatestOptions, loadLatest } from "./restore/load-latest.js";
@@ -56,6 +57,7 @@ export {
   raiseCommand,
   restoredRevision,
 } from "./restore/restored-revision.js";
+export { type StoredKey, StoredKeys } from "./restore/stored-keys.js";
 export { type BackupLocation, bucketMistake, parseLocation } from "./targets/backup-location.js";
 export {
   BACKUP_DEFAULTS,

@@ -1,4 +1,4 @@
-import { Writable } from "node:stream";
+import { Readable, Writable } from "node:stream";
 import type { CliIo } from "../src/cli/cli-io.js";
 
 /** The captured output of a command. */
@@ -37,6 +37,7 @@ export function capture(
       terminal: undefined,
       environment,
       readStdin: async () => Buffer.from(stdin as Buffer),
+      streamStdin: () => Readable.from([Buffer.from(stdin as Buffer)]),
     },
     result: () => ({ out: Buffer.concat(out).toString(), bytes: Buffer.concat(out), err }),
   };

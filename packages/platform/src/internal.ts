@@ -29,6 +29,13 @@ export {
   parseUserFile,
   readUserFile,
   readUserFileSync,
+  refuseUserFile,
   UserFileError,
 } from "./user-files/user-file.js";
-export { strangeCharacter, userPem, userSecret, userText } from "./user-files/user-text.js";
+export {
+  strangeCharacter,
+  userPem,
+  userSecret,
+  userText,
+  utf16Of,
+} from "./user-files/user-text.js";

@@ -44,6 +44,7 @@ application, and pass \`engine.client()\` to [queues](jobs.md), [records and loc
       section("Settings", "SharedConfig EngineConfig loadConfig"),
     ],
     last: [
+      section("Export and import", "exportKeys importKeys"),
       section("Backup files", "verifyBackup inspectSnapshot restoreDirectory"),
       section(
         "All settings and error codes",

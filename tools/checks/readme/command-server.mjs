@@ -37,6 +37,9 @@ async function run(args, stdin, environment) {
     },
     environment,
     readStdin: async () => Buffer.from(stdin),
+    async *streamStdin() {
+      yield Buffer.from(stdin);
+    },
   });
   return { out, err, code };
 }

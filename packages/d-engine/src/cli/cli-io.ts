@@ -20,6 +20,8 @@ export interface CliIo {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Reads all of standard input, stopping once it exceeds `bytesMax`. */
   readStdin(bytesMax: number): Promise<Uint8Array>;
+  /** Streams standard input, for a command that accepts any amount. */
+  streamStdin(): AsyncIterable<Uint8Array>;
 }
 
 /** Terminal size in characters. */
@@ -50,6 +52,7 @@ export function processIo(): CliIo {
     },
     environment: process.env,
     readStdin,
+    streamStdin: () => process.stdin,
   };
 }
 

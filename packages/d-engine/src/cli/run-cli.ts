@@ -8,6 +8,7 @@ import { addConfigCommand } from "./commands/config.js";
 import { addConsoleCommand } from "./commands/console.js";
 import { addDeleteCommand } from "./commands/delete.js";
 import { addEtcdCommand } from "./commands/etcd.js";
+import { addExportCommand, addImportCommand } from "./commands/export.js";
 import { addGetCommand } from "./commands/get.js";
 import { addLeaderCommand } from "./commands/leader.js";
 import { addLeaseCommand } from "./commands/lease.js";
@@ -42,7 +43,8 @@ Exit codes:
   2  invalid arguments
   3  the key, lease or job does not exist, there is no backup yet, a comparison did not match, or
      repair or verify found damage
-  4  a write was sent, but no response arrived; it may have taken effect
+  4  a write was sent, but no response arrived; it may have taken effect. For import: a part may
+     have been written
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
   6  start and etcd serve only: restarting the node will not help until you fix its settings or data,
      or let it rejoin its cluster; stderr says which
@@ -61,6 +63,8 @@ const GUESSES = [
     command: "snapshot",
   },
   { words: ["recover", "force-new-cluster"], task: "replace a lost majority", command: "rescue" },
+  { words: ["dump"], task: "write keys to a file", command: "export" },
+  { words: ["load"], task: "read keys from a file", command: "import" },
   { words: ["job", "jobs", "queues"], task: "manage jobs", command: "queue" },
 ];
 
@@ -139,6 +143,8 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
   addLeaderCommand(program, io, finish);
   addVerifyCommand(program, io, finish);
   addSnapshotCommand(program, io, finish);
+  addExportCommand(program, io, finish);
+  addImportCommand(program, io, finish);
   addRepairCommand(program, io, finish);
   addRescueCommand(program, io, finish);
   addEtcdCommand(program, io, finish);

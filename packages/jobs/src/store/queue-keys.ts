@@ -24,6 +24,7 @@
  *   unconfirmed/WORKER/TIME+ID a pause that may have come too early; see worker/pause-monitor.ts
  *   history/N                  recent figures, and totals; see history/stored-history.ts
  *   use-reserve[/PERCENT]      never written; see `usingReserve`
+ *   imported                   how far an import has come; see d-engine/src/export/queue-imports.ts
  *   probe                      never written; see worker/parent-access.ts
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
@@ -33,6 +34,8 @@
  *
  * The indexes of ready, delayed, completed and failed jobs each have a twin, such as `failed-v2/`, for
  * jobs of version 2. Workers of 0.3.0 do not look there (rule: hidden-from-old-workers).
+ *
+ * An ORDER begins with a revision, so imported-jobs.ts must know each place where one is sorted.
  *
  * Workers watch only `live/`. Counts come from the store's counting tree, so no key is a counter.
  */

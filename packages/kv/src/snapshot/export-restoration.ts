@@ -29,11 +29,13 @@ export class ExportRestoration {
   readonly #parts = new RecordParts();
   readonly #forest: Forest;
   readonly #leases: LeaseTable;
+  readonly #prefix: string;
   #auth: AuthState | undefined;
   #revision = 0;
 
-  /** `scratch` gets the flushes of `changedPages`. */
-  constructor(scratch: PageSource) {
+  /** `scratch` gets the flushes of `changedPages`. Keys without `prefix` are left out. */
+  constructor(scratch: PageSource, prefix = "") {
+    this.#prefix = prefix;
     const pager = new Pager({ cacheBytes });
     pager.attach(scratch);
     this.#forest = new Forest(pager);
@@ -71,6 +73,7 @@ export class ExportRestoration {
   }
 
   #addRecord(key: string, record: StoredRecord): void {
+    if (!key.startsWith(this.#prefix)) return;
     const { value } = record;
     const { space, trees } = this.#forest;
     appendRecord(

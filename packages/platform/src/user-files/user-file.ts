@@ -80,7 +80,12 @@ export function parseUserFile<T>(content: Uint8Array, format: FileFormat<T>, nam
   }
 }
 
-function refuser(name: string, { what }: FileFormat<unknown>): Refuse {
+/** Reports a failed read like `readUserFile`, for a file that the caller streams. @throws UserFileError */
+export function refuseUserFile(path: string, what: string, cause: unknown): never {
+  return refuseUnreadable(refuser(path, { what }), path, cause);
+}
+
+function refuser(name: string, { what }: Pick<FileFormat<unknown>, "what">): Refuse {
   return (problem, fix = `specify ${what}`, cause) => {
     throw new UserFileError(name, problem, fix, cause);
   };

@@ -80,7 +80,8 @@ function decoded(bytes: Uint8Array): string {
   }
 }
 
-function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+/** Returns the encoding that a byte order mark at the start stands for, if it is UTF-16. @internal */
+export function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
 }

@@ -3,8 +3,17 @@
  * will be supported in every later release. A name that only our own packages need belongs in `./internal`.
  */
 export const ADDED: Readonly<Record<string, readonly string[]>> = {
-  "d-engine": ["CompareAndSwapOptions"],
   "d-engine/client": ["CompareAndSwapOptions"],
+  "d-engine": [
+    "CompareAndSwapOptions",
+    "ExportedBackup",
+    "ExportOptions",
+    "ExportResult",
+    "exportKeys",
+    "ImportOptions",
+    "ImportResult",
+    "importKeys",
+  ],
   "d-engine/coordination": ["CounterAddOptions"],
   "d-engine/jobs": ["JobUndo", "UndoContext"],
 };

@@ -1,0 +1,47 @@
+import { LOG_ORIGIN, type MembershipConfiguration, type NodeId } from "@d-engine/core";
+import { openScratchPages } from "@d-engine/storage/internal";
+import {
+  type BackupSource,
+  backupPieces,
+  snapshotOf,
+  verifyPlainBackup,
+} from "../format/backup-file.js";
+import { type LatestOptions, loadLatest } from "./load-latest.js";
+
+/** A state that backups hold: an unencrypted file, one stored backup, or a point of a target. */
+export type BackupPoint =
+  | { readonly kind: "file"; readonly file: string }
+  | { readonly kind: "stored"; readonly source: BackupSource }
+  | { readonly kind: "latest"; readonly latest: LatestOptions };
+
+/** A snapshot must have members, but a reader of keys ignores them. */
+const anyMembers: MembershipConfiguration = {
+  logId: LOG_ORIGIN,
+  members: [{ id: 1 as NodeId, address: "localhost:9081", status: "active" }],
+  outgoingVoters: undefined,
+};
+
+/**
+ * Streams a state as a snapshot, which is verified only once the stream has ended. Later writes are
+ * replayed in `directory`, which is removed afterwards.
+ *
+ * @throws the errors of `loadLatest` and `verifyBackup`
+ */
+export async function* backupSnapshot(
+  point: BackupPoint,
+  directory: string,
+): AsyncGenerator<Uint8Array> {
+  if (point.kind === "file") {
+    yield* backupPieces(point.file, (await verifyPlainBackup(point.file)).bytes);
+  } else if (point.kind === "stored") {
+    yield* snapshotOf(point.source);
+  } else {
+    const scratch = await openScratchPages(directory);
+    try {
+      const { state } = await loadLatest(point.latest, scratch.store);
+      yield* state.snapshot(anyMembers);
+    } finally {
+      await scratch.close();
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import type { SnapshotMeta } from "@d-engine/codec";
+import { EngineError, invariant, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
+import { type KvRecord, type KvView, prefixRange, recordValue, visibleLease } from "@d-engine/kv";
+import { ExportRestoration } from "@d-engine/kv/internal";
+import { Spiller } from "@d-engine/node/internal";
+import { openScratchPages } from "@d-engine/storage/internal";
+import { readSnapshot } from "../format/read-snapshot.js";
+
+export interface StoredKey {
+  /** One character per byte. */
+  readonly key: string;
+  readonly value: Buffer;
+  readonly modRevision: number;
+  /** Whether the key is attached to a granted lease, and so belongs to a running process. */
+  readonly isLeased: boolean;
+  /** When its `ttlMs` or `expiresAt` ends, in Unix milliseconds. */
+  readonly expiresAtMs: number | undefined;
+}
+
+/** A page that `withPrefix` reads ends at the first of these limits. */
+const pageKeysMax = 256;
+const pageBytesMax = 64 * 1024;
+/** The records of a larger piece outlive V8's young generation. */
+const pieceBytesMax = 16 * 1024;
+
+/**
+ * The keys of a snapshot with their end times, in temporary files. They cannot be read straight
+ * from the snapshot, because it has the end times after all keys.
+ */
+export class StoredKeys implements AsyncDisposable {
+  readonly revision: number;
+  /** When the store had this state, in Unix milliseconds. */
+  readonly atMs: number;
+  readonly #view: KvView;
+  readonly #close: () => Promise<void>;
+
+  private constructor(view: KvView, atMs: number, close: () => Promise<void>) {
+    this.revision = view.revision;
+    this.atMs = atMs;
+    this.#view = view;
+    this.#close = close;
+  }
+
+  /**
+   * Loads the keys with `prefix` into `directory`, which is removed at disposal. `nowMs` is used for
+   * a snapshot that has no date.
+   *
+   * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`
+   */
+  static async load(
+    pieces: AsyncIterable<Uint8Array>,
+    options: { readonly directory: string; readonly prefix: string; readonly nowMs: number },
+  ): Promise<StoredKeys> {
+    const scratch = await openScratchPages(options.directory);
+    try {
+      const { view, meta } = await loadView(pieces, scratch.store, options.prefix);
+      return new StoredKeys(view, meta.createdAtMs || options.nowMs, () => scratch.close());
+    } catch (error) {
+      await scratch.close();
+      throw error;
+    }
+  }
+
+  /** Yields keys in byte order. */
+  *withPrefix(prefix: string): Generator<StoredKey> {
+    for (let after: string | undefined; ; ) {
+      const page: StoredKey[] = [];
+      let bytes = 0;
+      this.#view.state.records.walk(prefixRange(prefix, after), (key, record) => {
+        bytes += key.length + record.to - record.from;
+        return page.push(this.#keyOf(key, record)) < pageKeysMax && bytes < pageBytesMax;
+      });
+      after = page.at(-1)?.key;
+      if (after === undefined) return;
+      yield* page;
+    }
+  }
+
+  /** Reads a key that `withPrefix` has yielded. */
+  get(key: string): StoredKey {
+    const record = this.#view.state.records.get(key);
+    invariant(record !== undefined, "a listed key is missing");
+    return this.#keyOf(key, record);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#close();
+  }
+
+  #keyOf(key: string, record: KvRecord): StoredKey {
+    const { modRevision, lease } = record;
+    const isLeased = visibleLease(lease) !== 0;
+    const expiresAtMs = lease === 0 || isLeased ? undefined : this.#endOf(lease);
+    return { key, value: Buffer.from(recordValue(record)), modRevision, isLeased, expiresAtMs };
+  }
+
+  /** Turns a TTL into a date as a restore does (rule: restore-as-new-cluster). */
+  #endOf(id: number): number {
+    const { leases } = this.#view.state;
+    const lease = leases.get?.(id);
+    if (lease === undefined)
+      throw new EngineError("DATA_CORRUPTION", `the snapshot lacks the end time ${id} of a key`);
+    if (lease.wallClock) return lease.deadlineMs;
+    return Math.ceil(this.atMs + Math.max(0, lease.deadlineMs - leases.clock.nowMs));
+  }
+}
+
+async function loadView(pieces: AsyncIterable<Uint8Array>, scratch: PageStore, prefix: string) {
+  const restoration = new ExportRestoration(scratch, prefix);
+  const spiller = new Spiller(scratch, { needs: () => true }, true);
+  let meta: SnapshotMeta | undefined;
+  for await (const part of readSnapshot(cut(pieces))) {
+    meta = part.meta;
+    for (const record of part.records)
+      if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
+    if (spiller.isDue(restoration.changedPages)) await spiller.spill(restoration.changedPages);
+  }
+  if (meta === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
+  return { view: restoration.finish(meta.lastIncluded.index), meta };
+}
+
+async function* cut(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces)
+    for (let at = 0; at < piece.length; at += pieceBytesMax)
+      yield piece.subarray(at, at + pieceBytesMax);
+}

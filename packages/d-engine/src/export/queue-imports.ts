@@ -1,0 +1,138 @@
+/*
+ * The keys of a queue refer to each other, and workers change them. Merging old ones into a queue that has
+ * moved on would give a job two states. So a queue is imported only where it has no jobs, and each key
+ * that a worker may have seen is written only once. The queue's `IMPORT_MARK` records the export and the
+ * last such key, in the same transaction, and a repeated import continues from there.
+ */
+import { unescape as unescapeName } from "node:querystring";
+import type { CallOptions, EngineClient, TxnStep } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import { ImportedJobs } from "@d-engine/jobs/internal";
+import { convertBullmq, IMPORT_MARK, type QueueKey, queueKeyOf, STAGE } from "./queue-layout.js";
+import { type NumberedLine, refusalOf } from "./read-lines.js";
+
+/** A key to write. */
+export interface Write extends NumberedLine {
+  /** Set for a key of a queue. It describes the key as the file has it. */
+  readonly part?: QueueKey;
+  /** Set for a key that a queue needs even if existing keys are kept. */
+  readonly replaces?: boolean;
+}
+
+interface Setup {
+  readonly client: EngineClient;
+  readonly name: string;
+  readonly keepExisting: boolean;
+  readonly bounds: CallOptions;
+}
+
+/** Decides which keys of queues an import writes, and in what form. */
+export class QueueImports {
+  /** The names of the queues that were left alone because they have other jobs. */
+  readonly kept: string[] = [];
+  readonly #setup: Setup;
+  readonly #jobs = new ImportedJobs();
+  /** For each queue, its export, and the position up to which its keys are skipped. */
+  readonly #queues = new Map<string, { readonly exportId: string; readonly after: string }>();
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+  }
+
+  /**
+   * Returns what to write for a line, or `undefined` if the store's key must stay as it is.
+   *
+   * @throws EngineError `INVALID_REQUEST`
+   */
+  async admit(line: NumberedLine): Promise<Write | undefined> {
+    const part = queueKeyOf(line.key);
+    if (part === undefined) return line;
+    const { exportId } = line;
+    if (exportId === undefined)
+      this.#refuse(
+        line,
+        part,
+        "but is not part of a whole export; keep the export's first and last line, or remove the keys of queues",
+      );
+    let known = this.#queues.get(part.queue);
+    if (known === undefined) {
+      known = { exportId, after: await this.#startOf(line, part) };
+      this.#queues.set(part.queue, known);
+    }
+    if (known.exportId !== exportId)
+      this.#refuse(line, part, "which an earlier export in this file has too; remove one of them");
+    const { key, value } = this.#converted(line, part);
+    if (positionOf(part) <= known.after) return undefined;
+    const replaces = part.stage === STAGE.wake || (part.isBullmq && part.rest === "last-id");
+    return { ...line, key: part.queue + key, value, part, replaces };
+  }
+
+  async #startOf(line: NumberedLine, part: QueueKey): Promise<string> {
+    const { client, keepExisting } = this.#setup;
+    const read = { ...this.#setup.bounds, consistency: "linearizable" } as const;
+    const mark = await client.getString(bytesOf(part.queue + IMPORT_MARK), read);
+    const own = `${line.exportId}\n`;
+    if (mark?.startsWith(own)) return mark.slice(own.length);
+    const { count } = await client.range(
+      { prefix: bytesOf(`${part.queue}job/`) },
+      { ...read, countOnly: true },
+    );
+    if (count === 0) return "";
+    if (!keepExisting)
+      this.#refuse(
+        line,
+        part,
+        `which already has jobs in this store (${count}); queues cannot be merged, so remove those jobs, or use --keep-existing (keepExisting) to skip the queue`,
+      );
+    this.kept.push(nameOf(part));
+    return afterAll;
+  }
+
+  #converted(line: NumberedLine, part: QueueKey) {
+    const { queue, rest, isBullmq } = part;
+    try {
+      return isBullmq
+        ? convertBullmq(rest, line.value)
+        : this.#jobs.convert(queue, { key: rest, value: line.value });
+    } catch (error) {
+      const isMalformed = error instanceof SyntaxError || error instanceof TypeError;
+      if (!isMalformed && !isEngineError(error, "INVALID_RESPONSE")) throw error;
+      return this.#refuse(line, part, "but its value is damaged; export the queue again");
+    }
+  }
+
+  #refuse(line: NumberedLine, part: QueueKey, problem: string): never {
+    const queue = JSON.stringify(nameOf(part));
+    throw refusalOf(this.#setup.name, line.number, `belongs to the queue ${queue}, ${problem}`);
+  }
+}
+
+/** Returns the puts that record `writes` in the marks of their queues. */
+export function markSteps(writes: readonly Write[]): TxnStep[] {
+  const marks = new Map<string, string>();
+  for (const { part, exportId } of writes) {
+    if (part === undefined) continue;
+    // No worker sees a job before the next stage, so a repeated import may write this stage again.
+    marks.set(part.queue, `${exportId}\n${part.stage === STAGE.data ? "" : positionOf(part)}`);
+  }
+  return Array.from(marks, ([queue, value]) => ({
+    kind: "put",
+    key: bytesOf(queue + IMPORT_MARK),
+    value,
+  }));
+}
+
+/** Grows from line to line within a queue, except in a journal. */
+function positionOf({ stage, rest }: QueueKey): string {
+  return `${stage} ${rest}`;
+}
+
+const afterAll = "~";
+
+function nameOf({ name }: QueueKey): string {
+  return unescapeName(name);
+}
+
+export function bytesOf(key: string): Buffer {
+  return Buffer.from(key, "latin1");
+}
