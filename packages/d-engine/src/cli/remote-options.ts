@@ -27,6 +27,8 @@ import { withDirectory } from "./with-directory.js";
 export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptions {
   /** With `dataDir`, whether to use the host's `engine.admin` even on the leader. */
   readonly asksEngine?: boolean;
+  /** Set by a command that passes over each key once. A temporary engine then gets a small cache. */
+  readonly streams?: boolean;
   readonly endpoints: readonly string[];
   readonly timeout: number;
   readonly json: boolean;
@@ -39,6 +41,8 @@ export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptio
 /** Advice for a command that found no node at the default endpoint. */
 export const ENDPOINT_HINT =
   "use --data-dir PATH for an engine inside your application, or --endpoints for a node at another address";
+
+const streamingCacheBytes = 4 * 2 ** 20;
 
 /** Adds the connection flags that all client commands share. */
 export function addRemoteOptions(command: Command, timeoutMs?: number): Command {
@@ -149,16 +153,20 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
   };
   const { dataDir } = options;
   if (dataDir !== undefined) {
-    return await withDirectory(dataDir, (endpoint, lost, { directory }) => {
-      if (forwarding === undefined) return run([endpoint], lost);
-      const timed = { ...given, timeoutMs: options.timeout };
-      return throughFollower(
-        directory,
-        timed,
-        (port) => run([endpoint], lost, port),
-        options.asksEngine,
-      );
-    });
+    return await withDirectory(
+      dataDir,
+      (endpoint, lost, { directory }) => {
+        if (forwarding === undefined) return run([endpoint], lost);
+        const timed = { ...given, timeoutMs: options.timeout };
+        return throughFollower(
+          directory,
+          timed,
+          (port) => run([endpoint], lost, port),
+          options.asksEngine,
+        );
+      },
+      options.streams ? { cacheBytes: streamingCacheBytes } : {},
+    );
   }
   try {
     return await run(options.endpoints);

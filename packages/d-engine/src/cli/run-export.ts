@@ -80,7 +80,7 @@ async function exportFrom(
   const { from, until, skipDamaged } = options;
   if (from === undefined) {
     const bounds = job.signal && { signal: job.signal };
-    return await withAdmin(options, (admin) =>
+    return await withAdmin({ ...options, streams: true }, (admin) =>
       runExport({ ...job, snapshot: () => admin.downloadSnapshot(bounds) }, sink),
     );
   }
@@ -125,7 +125,7 @@ export async function importCommand(
   const print = progressPrinter(io);
   let result: ImportResult;
   try {
-    result = await withClient(options, (client) =>
+    result = await withClient({ ...options, streams: true }, (client) =>
       importKeys(client, file === "-" ? io.streamStdin() : file, {
         keepExisting,
         onProgress: ({ phase, bytes, bytesTotal }) =>

@@ -20,11 +20,12 @@ export interface OpenedDirectory {
 /**
  * Runs `use` with the endpoint of the engine that has the data directory open. If there is none,
  * this process hosts a temporary engine, which yields as soon as another one starts. `lost` aborts
- * if the directory is deleted or moved.
+ * if the directory is deleted or moved. `settings` apply only to the temporary engine.
  */
 export async function withDirectory<Result>(
   dataDir: string,
   use: (endpoint: string, lost: AbortSignal, opened: OpenedDirectory) => Promise<Result>,
+  settings: { readonly cacheBytes?: number } = {},
 ): Promise<Result> {
   // Use a separate handle, because the client may outlive the `HostElection`.
   const directory = await openStoreDirectory(dataDir);
@@ -36,7 +37,7 @@ export async function withDirectory<Result>(
       ? withRootCause(election.explain(error, endpoint), election, dataDir)
       : error;
   try {
-    election = await HostElection.open({ dataDir, isTemporary: true });
+    election = await HostElection.open({ ...settings, dataDir, isTemporary: true });
     void election.closed.then((error) => error && lost.abort(error));
     return await use(endpoint, lost.signal, { directory, explain });
   } catch (error) {

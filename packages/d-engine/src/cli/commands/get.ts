@@ -75,7 +75,7 @@ export function addGetCommand(program: Command, io: CliIo, finish: Finish): void
 }
 
 async function get(key: string, options: GetCommandOptions, io: CliIo): Promise<ExitCode> {
-  return await withClient(options, async (client) => {
+  return await withClient({ ...options, streams: true }, async (client) => {
     const { limit, order, keysOnly, countOnly } = options;
     const shaped = [limit, order, keysOnly, countOnly].some((given) => given !== undefined);
     if (isRange(options) || shaped) return await printRange(client, key, options, io);

@@ -42,7 +42,7 @@ export function addScanCommand(program: Command, io: CliIo, finish: Finish): voi
 
 async function scan(prefix: string, options: ScanCommandOptions, io: CliIo): Promise<ExitCode> {
   const { keysOnly } = options;
-  await withClient(options, (client) => {
+  await withClient({ ...options, streams: true }, (client) => {
     const pages = pagesOf(client, prefix, options);
     if (!options.json) return printPages(pages, (one) => recordLine(one, keysOnly), io);
     const entry = ({ key, value }: KeyValue) => ({
