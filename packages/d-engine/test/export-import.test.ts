@@ -79,6 +79,7 @@ describe("exportKeys", () => {
     ]);
     expect(readdirSync(folder)).toEqual(["out"]);
     await expect(exportKeys(engine.admin, join(folder, "out"))).rejects.toThrow("already exists");
+    await expect(exportKeys(engine.admin, join(folder, "a/b"))).rejects.toThrow("does not exist");
   });
 
   it("turns a TTL into the date at which it ends", async () => {
@@ -193,7 +194,8 @@ describe("importKeys", () => {
   it.each([
     ['{"key":"a","value":"secret', "is not valid JSON, and may be cut off"],
     ["{“key”:“a”}", "is not valid JSON, and has a typographic quote"],
-    ['["a","b"]', "is not a JSON object"],
+    ["[", "starts a JSON array"],
+    ["null", "is not a JSON object"],
     ['{"key":"a"}', 'has no "value"'],
     ['{"key":"","value":""}', "has an empty key"],
     ['{"key":"a","value":{}}', 'has a "value" that is not a string'],

@@ -1,10 +1,10 @@
 import { stat } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import {
-  type BackupCredentialsOption,
+  type BackupCredentials,
+  type BackupCredentialsProvider,
   BackupKey,
   type BackupPoint,
-  type BackupSettings,
   backupSnapshot,
   encryptedSource,
   parseLocation,
@@ -28,10 +28,8 @@ import { EngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
 import { type ExportSink, runExport } from "./export-lines.js";
 
-/** A point in your backups that `exportKeys` reads. The `backup…` settings are those of the engine. */
-export interface ExportedBackup
-  extends Pick<BackupSettings, "backupKey" | "backupEndpoint" | "backupRegion">,
-    BackupCredentialsOption {
+/** A point in your backups that `exportKeys` reads. */
+export interface ExportedBackup {
   /** A directory or `s3://bucket/prefix`, as in `backupTo`, or a backup file. */
   readonly from: string;
   /**
@@ -43,6 +41,14 @@ export interface ExportedBackup
   readonly cluster?: string | undefined;
   /** Exports as much as is whole if a backup is damaged, with a warning. @defaultValue false */
   readonly skipDamaged?: boolean | undefined;
+  /** The engine's setting, for encrypted backups. */
+  readonly backupKey?: string;
+  /** The engine's setting, for a bucket. */
+  readonly backupEndpoint?: string;
+  /** The engine's setting, for a bucket. */
+  readonly backupRegion?: string;
+  /** The engine's setting, for a bucket. */
+  readonly backupCredentials?: BackupCredentials | BackupCredentialsProvider | undefined;
 }
 
 /** Options for `exportKeys`. */

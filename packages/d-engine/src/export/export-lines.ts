@@ -1,10 +1,11 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { setImmediate as nextIteration } from "node:timers/promises";
 import { type StoredKey, StoredKeys, writeNewFile } from "@d-engine/backup/internal";
-import { files } from "@d-engine/platform/internal";
-import { storageError } from "@d-engine/server/internal";
+import { EngineError, realTime } from "@d-engine/core";
+import { files, filesSync } from "@d-engine/platform/internal";
+import { nodeClock } from "@d-engine/server";
+import { isMissing, storageError } from "@d-engine/server/internal";
 import { endLine, keyLine, startLine } from "./line-format.js";
 import { IMPORT_MARK, QUEUE_ROOTS, queueKeyOf, STAGE } from "./queue-layout.js";
 
@@ -68,17 +69,26 @@ async function* chunksOf(
   };
   job.signal?.throwIfAborted();
   // Only the owner can enter this directory, which holds the keys unencrypted.
-  const start = join(parent, "d-engine-export-");
-  const temporary = await mkdtemp(start).catch((error: unknown) => {
-    throw storageError("creating", `the temporary directory ${start}…`, error);
+  const temporary = await mkdtemp(join(parent, "d-engine-export-")).catch((error: unknown) => {
+    if (!isMissing(error)) throw storageError("creating a temporary directory in", parent, error);
+    const message = `cannot export into ${parent}, which does not exist; choose an existing directory`;
+    throw new EngineError("INVALID_REQUEST", message, { cause: error });
   });
+  // A crash or a second Ctrl-C skips the `finally`.
+  const removeNow = () => filesSync.rm(temporary, { force: true, recursive: true });
+  process.once("exit", removeNow);
   try {
     const snapshot = reported(job.snapshot(join(temporary, "replay")), "reading");
     const directory = join(temporary, "keys");
-    await using stored = await StoredKeys.load(snapshot, { directory, prefix, nowMs: Date.now() });
+    await using stored = await StoredKeys.load(snapshot, {
+      directory,
+      prefix,
+      nowMs: nodeClock.wallMs(),
+    });
     counts.revision = stored.revision;
     yield* reported(joined(linesOf(stored, counts)), "writing");
   } finally {
+    process.off("exit", removeNow);
     await files.rm(temporary, { force: true, recursive: true });
   }
 }
@@ -131,7 +141,7 @@ async function* joined(lines: Iterable<Buffer>): AsyncGenerator<Uint8Array> {
     yield Buffer.concat(held.splice(0));
     bytes = 0;
     // A sink that never waits must not block an engine in this process.
-    await nextIteration();
+    await new Promise<void>((resolve) => realTime.setImmediate(resolve));
   }
   if (bytes > 0) yield Buffer.concat(held);
 }

@@ -2,6 +2,7 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import type { CallOptions, EngineClient } from "@d-engine/client";
 import {
+  AbstractKvClient,
   CALL_CHECKS,
   checkOf,
   declareCall,
@@ -10,6 +11,7 @@ import {
   isFunction,
   isOptions,
 } from "@d-engine/client/internal";
+import { dateMsOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { refuseUserFile } from "@d-engine/platform/internal";
 import { KeyWriter } from "./key-writer.js";
@@ -100,12 +102,13 @@ export async function importKeys(
     for await (const line of lines("checking")) await queues.admit(line);
   }
   const [queues, writer] = [new QueueImports(setup), new KeyWriter(setup)];
+  const clock = AbstractKvClient.clockOf(client);
   let [skipped, expired] = [0, 0];
   try {
     for await (const line of lines("writing")) {
       const write = await queues.admit(line);
       if (write === undefined) skipped += 1;
-      else if (write.expiresAt !== undefined && write.expiresAt <= Date.now()) expired += 1;
+      else if (write.expiresAt !== undefined && write.expiresAt <= dateMsOf(clock)) expired += 1;
       else await writer.add(write);
     }
     await writer.flush();

@@ -98,7 +98,7 @@ const keyFields = [
 export function parseLine(text: string): Line {
   const fields = objectOf(text);
   if (fields.format === FORMAT) {
-    if (fields.version === VERSION)
+    if (Number(fields.version) === VERSION)
       return { kind: "start", id: `${fields.revision} ${fields.time}` };
     throw new LineProblem(
       `says that the format has version ${JSON.stringify(fields.version)}, but this release reads version ${VERSION}; upgrade d-engine`,
@@ -125,6 +125,8 @@ export function parseLine(text: string): Line {
 
 function objectOf(text: string): Fields {
   const fix = 'write one object per line, such as {"key":"a","value":"b"}';
+  if (/^\s*\[/.test(text))
+    throw new LineProblem(`starts a JSON array; ${fix}, for example with jq -c '.[]'`);
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -135,8 +137,7 @@ function objectOf(text: string): Fields {
     const why = isOpen ? ", and may be cut off" : strange ? `, and has ${strange}` : "";
     throw new LineProblem(`is not valid JSON${why}; ${fix}`);
   }
-  if (typeof parsed === "object" && parsed !== null && !Array.isArray(parsed))
-    return parsed as Fields;
+  if (typeof parsed === "object" && parsed !== null) return parsed as Fields;
   throw new LineProblem(`is not a JSON object; ${fix}`);
 }
 

@@ -15,6 +15,7 @@ it("the CLI works with a server that implements only the upstream d-engine API, 
   };
   expect(await run("put", "k", "v")).toEqual({ code: 0, out: "ok\n", err: "" });
   expect(await run("get", "k")).toEqual({ code: 0, out: "v\n", err: "" });
+  expect(await run("scan")).toEqual({ code: 0, out: "k\tv\n", err: "" });
   expect(await run("delete", "k")).toEqual({
     code: 0,
     out: "ok; the server does not tell whether the key existed\n",
