@@ -67,6 +67,7 @@ it("CI runs every npm script that checks something", () => {
       "example:expand",
       "check-history",
       "bench:recovery",
+      "bench:export",
       "untested",
       "mutants",
     ],
