@@ -15,7 +15,7 @@ const namedOptionsMax = 4;
 /** The order of the page. A reader with one machine can stop before "Servers". */
 const parts = [
   { title: "Look at your application", names: "status console queue schedules locks space" },
-  { title: "Back up and repair", names: "snapshot compact repair" },
+  { title: "Back up and repair", names: "snapshot export import compact repair" },
   { title: "Read and write keys", names: "ls get put delete scan watch cas txn lease" },
   { title: "Run a command under a lock", names: "lock elect" },
   { title: "Servers", names: "start config secure auth user role" },
