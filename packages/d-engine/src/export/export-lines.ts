@@ -88,8 +88,8 @@ async function* chunksOf(
     counts.revision = stored.revision;
     yield* reported(joined(linesOf(stored, counts)), "writing");
   } finally {
-    process.off("exit", removeNow);
     await files.rm(temporary, { force: true, recursive: true });
+    process.off("exit", removeNow);
   }
 }
 
