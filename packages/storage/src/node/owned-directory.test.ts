@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { EngineError } from "@d-engine/core";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { commandEntries, LogSession, openOptions } from "../testing/log-session.js";
 import { awaitHolderExit } from "./lock-holder.js";
 import { nodeFileStorage } from "./open-file-storage.js";
@@ -26,6 +27,14 @@ async function open(claim: DirectoryClaim = {}) {
   await expect.poll(() => session.log.bytes, { interval: 2 }).toBe(2 * 4096);
   return { session, fileSystem };
 }
+
+it("knows no free space of a lost directory on a system that checks each path", () => {
+  const owned = new OwnedDirectory(path);
+  vi.spyOn(owned, "resolve").mockImplementation(() => {
+    throw new EngineError("DATA_DIR_LOST", "moved");
+  });
+  expect(owned.fileSystem.freeBytes(path)).toBeUndefined();
+});
 
 describe.skipIf(process.platform !== "linux")("OwnedDirectory (needs /proc)", () => {
   it("stays locked even when no other process can find the holder's socket", async () => {

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { EngineError, type Logger, silentLogger } from "@d-engine/core";
+import { EngineError, isEngineError, type Logger, silentLogger } from "@d-engine/core";
 import { LOCK_NAME, lockedError } from "../directory/data-directory.js";
 import type { FileSystem, LockOutcome } from "../file-system.js";
 import { giveTo, ownerBesidesRoot } from "./data-owner.js";
@@ -60,7 +60,7 @@ export class OwnedDirectory {
       rmdir: (directory) => files().rmdir(directory),
       stat: (file) => files().stat(file),
       openBlocking: (file) => openBlocking(this.#stillPinned().directory.resolve(file)),
-      freeBytes: (file) => freeBytes(this.resolve(file)),
+      freeBytes: (file) => this.#freeBytes(file),
       syncDirectory: (directory) => files().syncDirectory(directory),
       lock: (directory) => this.#lock(directory),
       pin: () => this.pin(),
@@ -121,6 +121,16 @@ export class OwnedDirectory {
   }
 
   /** Throws after release, so that a late operation cannot touch whatever is now at the path. */
+  /** A timer asks for this, and must not throw. The next write reports a lost directory. */
+  #freeBytes(file: string): number | undefined {
+    try {
+      return freeBytes(this.resolve(file));
+    } catch (error) {
+      if (isEngineError(error, "DATA_DIR_LOST")) return undefined;
+      throw error;
+    }
+  }
+
   #pinnedFiles(): PinnedFileSystem {
     return this.#stillPinned().files;
   }
