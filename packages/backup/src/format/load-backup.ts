@@ -37,8 +37,13 @@ export interface LoadedStore {
 }
 
 /** Like `loadBackup`, for a caller that applies commands, or limits memory with `scratch`. */
-export async function loadStore(pieces: SnapshotPieces, scratch?: PageStore): Promise<LoadedStore> {
-  const machine = new KvStateMachine();
+export async function loadStore(
+  pieces: SnapshotPieces,
+  scratch?: PageStore,
+  cacheBytes?: number,
+): Promise<LoadedStore> {
+  const sizes = cacheBytes === undefined ? {} : { cacheBytes, changedBytesMax: cacheBytes };
+  const machine = new KvStateMachine(undefined, sizes);
   const pages = scratch && new OfflinePages(scratch, machine.paged);
   const restoration = machine.restore();
   let meta: SnapshotMeta | undefined;

@@ -14,6 +14,9 @@ export type BackupPoint =
   | { readonly kind: "stored"; readonly source: BackupSource }
   | { readonly kind: "latest"; readonly latest: LatestOptions };
 
+/** An export is meant to run beside an application, so it trades speed for memory. */
+const cacheBytes = 4 * 2 ** 20;
+
 /** A snapshot must have members, but a reader of keys ignores them. */
 const anyMembers: MembershipConfiguration = {
   logId: LOG_ORIGIN,
@@ -38,7 +41,7 @@ export async function* backupSnapshot(
   } else {
     const scratch = await openScratchPages(directory);
     try {
-      const { state } = await loadLatest(point.latest, scratch.store);
+      const { state } = await loadLatest({ ...point.latest, cacheBytes }, scratch.store);
       yield* state.snapshot(anyMembers);
     } finally {
       await scratch.close();

@@ -26,6 +26,8 @@ export interface LatestOptions {
   readonly skipDamaged?: boolean | undefined;
   /** Refuses a plain backup even if the target has no encrypted one. */
   readonly needsEncrypted?: boolean | undefined;
+  /** The memory for the pages of a replay. @defaultValue that of a store */
+  readonly cacheBytes?: number;
   readonly clock: Pick<Clock, "wallMs">;
   readonly warn: (message: string) => void;
 }
@@ -127,11 +129,14 @@ async function firstIntact(
   options: LatestOptions,
   scratch: PageStore | undefined,
 ) {
-  const { target, key, until, skipDamaged, warn } = options;
+  const { target, key, until, skipDamaged, cacheBytes, warn } = options;
   for (let at = 0; ; at++) {
     const plan = plans[at]!;
     try {
-      return { plan, state: await loadRestorable({ target, key, plan, until }, scratch) };
+      return {
+        plan,
+        state: await loadRestorable({ target, key, plan, until, cacheBytes }, scratch),
+      };
     } catch (error) {
       const older = plans[at + 1];
       if (!isEngineError(error, "DATA_CORRUPTION") || older === undefined) throw error;

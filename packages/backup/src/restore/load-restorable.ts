@@ -34,7 +34,7 @@ export interface Restorable extends Replayed {
  * @throws EngineError `DATA_CORRUPTION` if the backup is damaged or is not what its name says
  */
 export async function loadRestorable(
-  setup: Omit<ReplaySetup, "machine" | "pages">,
+  setup: Omit<ReplaySetup, "machine" | "pages"> & { readonly cacheBytes: number | undefined },
   scratch: PageStore | undefined,
 ): Promise<Restorable> {
   const { target, key, plan } = setup;
@@ -53,7 +53,7 @@ export async function loadRestorable(
   const sealed = async function* () {
     backupChecksum = yield* snapshotOf(source);
   };
-  const { machine, meta, pages } = await loadStore(sealed(), scratch);
+  const { machine, meta, pages } = await loadStore(sealed(), scratch, setup.cacheBytes);
   checkRevision(source, backup, machine.revision);
   const replayed = await replayPieces({ ...setup, machine, pages });
   const { lastApplied: index, revision } = machine;

@@ -42,7 +42,7 @@ export interface ExportedBackup {
   /** Exports as much as is whole if a backup is damaged, with a warning. @defaultValue false */
   readonly skipDamaged?: boolean | undefined;
   /** The engine's setting, for encrypted backups. */
-  readonly backupKey?: string;
+  readonly backupKey?: string | readonly (string | undefined)[];
   /** The engine's setting, for a bucket. */
   readonly backupEndpoint?: string;
   /** The engine's setting, for a bucket. */
@@ -165,7 +165,7 @@ async function pointOf(
   const warn = (message: string) => void warnings.push(message);
   const open = targetOpener(settings, { logger: { warn }, clock: nodeClock });
   const target = open(signal, undefined, parseLocation(from, "from"));
-  const key = new BackupKey(settings.backupKey ?? "");
+  const key = new BackupKey(settings.backupKey);
   return {
     kind: "latest",
     latest: { target, key, until, cluster, skipDamaged, clock: nodeClock, warn },
