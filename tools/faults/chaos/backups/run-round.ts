@@ -34,7 +34,7 @@ async function play(plan: Plan, folder: string): Promise<Verdict> {
   await using minio = new ProxiedMinio(folder, ports.pop()!, ports.pop()!);
   await minio.start();
   const { proxy, endpoint } = minio;
-  const { backupKey } = plan.settings;
+  const [backupKey] = [plan.settings.backupKey].flat();
   const restorer = new Restorer({ folder, endpoint, address: nextAddress(), backupKey });
   const setup = { plan, folder, endpoint: proxy.endpoint, addresses, adminAddresses };
   await using fleet = new Fleet(setup);
