@@ -111,7 +111,15 @@ async function openOrRestore(
   const given = { signal, logger: backupLogger(hooks.logger) };
   if (!isInUse && (await restoreIfEmpty(directory, settings, backups, given)))
     return await open(false);
-  return await openCurrentStore({ ...given, directory, settings, backups, isInUse, open });
+  return await openCurrentStore({
+    ...given,
+    directory,
+    settings,
+    backups,
+    isInUse,
+    holdsData,
+    open,
+  });
 }
 
 async function openOrRejoin(

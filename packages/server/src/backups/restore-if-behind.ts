@@ -9,7 +9,6 @@ import { abortable, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { nodeClock, openDirectoryRepair } from "@d-engine/storage";
 import { naming, type OwnedDirectory, removeTree } from "@d-engine/storage/internal";
-import { holdsData } from "../join/replace-unused-store.js";
 import type { ResolvedSettings } from "../settings/options.js";
 import type { StartedKvNode } from "../started-kv-node.js";
 import { explained, type RestoreSurroundings, restoreOptions } from "./restore-if-empty.js";
@@ -21,6 +20,8 @@ export interface CurrentStoreSetup extends RestoreSurroundings {
   readonly backups: ResolvedBackupSettings;
   /** Whether other processes use the store, so that it cannot be replaced. */
   readonly isInUse: boolean;
+  /** Whether a store has anything besides bookkeeping. */
+  readonly holdsData: (store: KvNode["store"]) => boolean;
   /** Opens the directory's node. With `isHeld`, its backups wait for `release`. */
   readonly open: (isHeld: boolean) => Promise<StartedKvNode>;
 }
@@ -54,7 +55,8 @@ export async function openCurrentStore(setup: CurrentStoreSetup): Promise<Starte
         backups?.release();
         return started;
       }
-      if (standing.kind === "unknown" && holdsData(node.store)) throw unknownStore(standing, setup);
+      if (standing.kind === "unknown" && setup.holdsData(node.store))
+        throw unknownStore(standing, setup);
       if (isInUse) throw storeInUse(standing, setup);
     } catch (error) {
       await node.driver.close();

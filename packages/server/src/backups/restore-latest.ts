@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import {
@@ -9,6 +9,7 @@ import {
   withScratchPages,
 } from "@d-engine/backup/internal";
 import type { NodeIdentity } from "@d-engine/core";
+import { files } from "@d-engine/platform/internal";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
 import { naming, SCRATCH_NAME } from "@d-engine/storage/internal";
 import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.js";
@@ -94,6 +95,6 @@ export async function checkRestorable(options: ReportedOptions): Promise<Checked
       checkLatest({ ...options, target }, scratch, onBytes),
     );
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await files.rm(folder, { recursive: true, force: true });
   }
 }
