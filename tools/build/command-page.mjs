@@ -35,6 +35,7 @@ const sharedBy = [
   { title: "Permission options", commands: ["role grant-permission", "role revoke-permission"] },
   { title: "Membership options", commands: ["member add", "member remove"] },
   { title: "New cluster options", commands: ["snapshot restore", "etcd import"] },
+  { title: "Restore point options", commands: ["snapshot restore", "snapshot inspect"] },
 ];
 
 /** @typedef {{ title: string, options: readonly Option[] }} Group */

@@ -17,11 +17,7 @@ export function withIntendedNames(environment: Environment): Environment {
  * comment lines and `export` for a part of the name. `trim` removes the mark too.
  */
 function intendedName(name: string): string {
-  const lastLine = name
-    .trim()
-    .split(/[\r\n]/)
-    .at(-1)!;
-  return lastLine.trim().replace(/^export\s+/, "");
+  return name.trim().replace(/^(?:#[^\r\n]*[\r\n]\s*)*(?:export\s+)?/, "");
 }
 
 const warnedNames = new Set<string>();

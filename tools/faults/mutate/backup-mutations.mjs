@@ -63,7 +63,7 @@ export const backupMutations = [
     name: "backup-not-read-back",
     breaks: "a backup is verified before older ones are deleted",
     file: "packages/backup/src/upload/backup-series.ts",
-    find: "const bytes = await this.#verify(target, backup);",
+    find: "const bytes = await checks.verify(target, backup);",
     replace: "const bytes = 0;",
     tests: ["packages/backup/src/upload/backup-scheduler.test.ts"],
   },

@@ -40,7 +40,7 @@ describe("the latest of the backups that have no origin", () => {
 
   it("suggests --cluster only if that tells the stores apart", async () => {
     await expect(latestOf("a:1 b:1000000001 a:2")).rejects.toThrow(
-      /choose with --cluster a .*revision 2\), or --cluster b .*revision 1000000001\)\. To/,
+      /choose with --cluster a .*revision 2\), or --cluster b .*revision 1000000001\)\. .* To record/,
     );
     await expect(latestOf("a:900 b:7 a:2")).rejects.toThrow(/same id; see .* append the name/);
   });

@@ -13,7 +13,13 @@ async function* inPieces(bytes, size = 100_000) {
 
 const text = (bytes) => Buffer.alloc(bytes, '{"state":"paid"}');
 const packed = (bytes) => buffer(compressed(inPieces(bytes)));
-const unpacked = (bytes, size?) => buffer(decompressedIfNeeded(inPieces(bytes, size), "it"));
+
+async function unpacked(bytes, size?) {
+  const copies = [];
+  for await (const piece of decompressedIfNeeded(inPieces(bytes, size), "it"))
+    copies.push(Buffer.from(piece));
+  return Buffer.concat(copies);
+}
 
 describe("a compressed backup", () => {
   it("gives back any content, in pieces of any size", async () => {
