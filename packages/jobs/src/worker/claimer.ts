@@ -98,7 +98,7 @@ export class Claimer {
 
   /** Whether a worker with a free slot should ask for jobs. */
   shouldAsk(waitsLong: boolean): boolean {
-    return !this.isPaused && (waitsLong || !this.isDry);
+    return !this.isPaused && (waitsLong || this.#dryRevision < this.#wakeRevision);
   }
 
   setConfig(stored: Uint8Array | undefined, revision: number): void {
