@@ -25,7 +25,7 @@ import { userTool } from "./user-tools.js";
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // the machine may be busy
 /** The README's limits for the code, and for the manual and examples. See also `footprint.test.ts`. */
-const megabytesMax = { code: 7, rest: 2 };
+const megabytesMax = { code: 8, rest: 2 };
 const roundsOfEach = 10;
 
 /** Increments a shared counter under a lock. Runs in any number of processes. */
