@@ -94,7 +94,7 @@ describe.skipIf(!hasMinio)("scheduled backups to MinIO (needs MinIO)", () => {
 
     const held = midUpload();
     const revisions = await Promise.all(
-      Array.from({ length: 600 }, (_, at) => put(`k/${at}`, 10_000)),
+      Array.from({ length: 1_200 }, (_, at) => put(`k/${at}`, 10_000)),
     );
     await held;
     await nodes.crash([1]);
