@@ -26,7 +26,7 @@ export {
   verifyPlainBackup,
   verifySource,
 } from "./format/backup-file.js";
-export { BackupKey } from "./format/backup-key.js";
+export { BackupKey, secretsText } from "./format/backup-key.js";
 export { clusterOf, parseName, type StoredBackup } from "./format/backup-name.js";
 export { startsEncrypted } from "./format/encryption.js";
 export {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { recordChoice } from "./catalog/line-records.js";
-import { BackupKey } from "./format/backup-key.js";
+import { BackupKey, secretsText } from "./format/backup-key.js";
 import { BackedUpStore } from "./testing/backed-up-store.js";
 
 // Each restore derives its keys anew, and the real scrypt takes a tenth of a second.
@@ -126,7 +126,7 @@ class Operator {
     }
     if (kind === "rekey") {
       this.#secrets = [`secret ${this.#count++}`, ...this.#secrets];
-      store.start({ backupKey: this.#secrets });
+      store.start({ backupKey: secretsText(this.#secrets) });
       await store.backUp();
     }
     if (kind === "lock") {
@@ -156,7 +156,7 @@ class Operator {
       .filter((tip) => holds(tip, keys));
     const isBehind =
       !machine.hasCrashed && fuller.length > 0 && !fuller.some((tip) => holds(keys, tip));
-    const standing = await machine.store.standing({ backupKey: this.#secrets });
+    const standing = await machine.store.standing({ backupKey: secretsText(this.#secrets) });
     // A disk whose backups have expired may be unknown, or may look like one side of a fork.
     if (this.#keepsAll) expect(standing).toBe(isBehind ? "behind" : "fit");
     else if (standing === "behind") expect(isBehind).toBe(true);

@@ -7,7 +7,8 @@ import { type StartArgument, startConfigOf } from "./start-config.js";
 /**
  * The settings of an `EmbeddedEngine`, with a numeric `nodeId`. A standalone engine always listens.
  */
-export interface StandaloneConfig extends Omit<EngineConfig, "nodeId"> {
+export interface StandaloneConfig extends Omit<EngineConfig, "nodeId" | "backupKey"> {
+  readonly backupKey?: string | undefined;
   readonly nodeId?: number | undefined;
 }
 

@@ -147,7 +147,7 @@ describe("restoreIfEmpty", () => {
   it("needs only the new key after a change on a lasting disk", async () => {
     const { deploy } = deployment();
     await deploy("data", 1, { backupKey: oldKey });
-    await deploy("data", 1, { backupKey: [newKey, oldKey] });
+    await deploy("data", 1, { backupKey: JSON.stringify([newKey, oldKey]) });
     expect(await deploy("other", 0, { backupKey: newKey })).toBe(2);
   });
 });

@@ -16,8 +16,19 @@ const scryptCost = { N: 2 ** 14, r: 8, p: 5 };
 /** The value of `backupKey`. An empty or missing secret stands for no encryption. */
 export type BackupSecrets = string | readonly (string | undefined)[];
 
-function secretsOf(given: BackupSecrets = ""): string[] {
-  return typeof given === "string" ? [given] : Array.from(given, (secret) => secret ?? "");
+/** A list of several secrets as text, which is how the environment and resolved settings hold one. */
+const jsonString = String.raw`"(?:[^"\\\u0000-\u001f]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*"`;
+const jsonList = new RegExp(String.raw`^\[ *${jsonString}(?: *, *${jsonString})+ *\][\r\n]*$`);
+
+export function secretsOf(given: BackupSecrets = ""): string[] {
+  if (typeof given !== "string") return Array.from(given, (secret) => secret ?? "");
+  return jsonList.test(given) ? JSON.parse(given) : [given];
+}
+
+/** Returns a text for which `secretsOf` gives the same secrets. */
+export function secretsText(given: BackupSecrets): string {
+  if (typeof given === "string") return given;
+  return given.length > 1 ? JSON.stringify(secretsOf(given)) : (given[0] ?? "");
 }
 
 /** A `backupKey`, or the lack of one. The first secret encrypts, and all of them decrypt. */
@@ -32,7 +43,7 @@ export class BackupKey {
 
   constructor(given?: BackupSecrets) {
     const secrets = secretsOf(given);
-    this.first = secrets.length > 1 ? new BackupKey(secrets[0]) : this;
+    this.first = secrets.length > 1 ? new BackupKey(secrets.slice(0, 1)) : this;
     this.isSet = Boolean(secrets[0]);
     const own = this.first === this ? secrets : secrets.slice(1);
     this.#secrets = [

@@ -5,6 +5,7 @@ import {
   type SettingConflict,
   type SettingRules,
 } from "@d-engine/core";
+import { secretsOf } from "../format/backup-key.js";
 import { parseEndpoint, parseLocation } from "./backup-location.js";
 import type { BackupCredentials, BackupCredentialsProvider } from "./s3/backup-credentials.js";
 import { checkedRegion } from "./s3/s3-account.js";
@@ -52,7 +53,7 @@ export interface BackupSettings {
    * ignored. You need the same secret to restore. An embedded engine does not read
    * `D_ENGINE__BACKUP__KEY` by itself.
    *
-   * To change the secret, pass a list. The first secret encrypts, and all of them decrypt. An empty
+   * To change the secret, pass a list, or its JSON text. The first secret encrypts, and all of them decrypt. An empty
    * or undefined one stands for backups that are not encrypted.
    *
    * @example
@@ -61,7 +62,7 @@ export interface BackupSettings {
    *   backupKey: [process.env.NEW_SECRET, process.env.OLD_SECRET],
    * });
    */
-  readonly backupKey?: string | readonly (string | undefined)[];
+  readonly backupKey?: string;
   /**
    * The URL of an S3-compatible service. The bucket is sent in the path, unless the host name starts
    * with `{bucket}.`.
@@ -189,7 +190,8 @@ export function backupConflicts(settings: BackupSettings): SettingConflict[] {
       fix: "set both or neither",
     });
   }
-  if ([settings.backupKey].flat().some((secret) => secret && secret.length < keyLengthMin)) {
+  const secrets = typeof settings.backupKey === "string" ? secretsOf(settings.backupKey) : [];
+  if (secrets.some((secret) => secret !== "" && secret.length < keyLengthMin)) {
     conflicts.push({
       settings: ["backupKey"],
       problem: `backupKey is shorter than ${keyLengthMin} characters`,

@@ -34,7 +34,9 @@ export type ConfigOverrides = { readonly [K in keyof ConfigValues]?: ConfigValue
 
 /** The loaded settings, ready for `EmbeddedEngine.start` or `StandaloneEngine.start`. */
 export interface LoadedConfig
-  extends Omit<EngineConfig, "nodeId" | "logger" | "onProgress" | "signal"> {
+  extends Omit<EngineConfig, "nodeId" | "backupKey" | "logger" | "onProgress" | "signal"> {
+  /** The secret of the backups. A list of secrets is JSON text. */
+  readonly backupKey?: string | undefined;
   /** This node's ID. If the setting was `auto`, it has already been resolved to a number. */
   readonly nodeId?: number | undefined;
 }
@@ -92,6 +94,7 @@ export function engineConfigOf(values: SourcedValues): LoadedConfig {
     ...given,
   } as EngineConfig & {
     logLevel?: LogLevel;
+    backupKey?: string;
   };
   const { nodeId, ...others } = config;
   return nodeId === undefined ? others : { ...others, nodeId: ownNodeId(config) };

@@ -1,3 +1,4 @@
+import { secretsText } from "@d-engine/backup/internal";
 import { nearest } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { valueMistake } from "@d-engine/platform/internal";
@@ -99,20 +100,18 @@ function readWord(raw: unknown, words: Readonly<Record<string, string>>): Readin
 
 function readSingle(rule: SettingRule, raw: unknown, text: boolean): Reading {
   const value = text && typeof raw === "string" ? fromText(rule, raw) : fromTyped(rule, raw);
-  if (problemOf(rule, value) === undefined) return { value };
+  if (problemOf(rule, value) === undefined)
+    return { value: Array.isArray(value) ? secretsText(value) : value };
   return { problem: `must be ${demandOf(rule)}`, fix: fixOf(rule, raw, value) };
 }
 
 const numeral = /^[+-]?\d(?:_?\d)*(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
-/** A JSON array of strings without escapes. Any other text is a single value. */
-const jsonList = /^\[ *"[^"\\\p{Control}]*"(?: *, *"[^"\\\p{Control}]*")+ *\]$/u;
-
 function fromText(rule: SettingRule, raw: string): unknown {
   const trimmed = raw.trim();
   switch (rule.kind) {
     case "text":
-      return rule.allowsList && jsonList.test(trimmed) ? JSON.parse(trimmed) : raw;
+      return raw;
     case "choice":
       if (rule.choices.includes(true)) return ({ true: true, false: false } as const)[trimmed];
       return fromTyped(rule, trimmed);

@@ -155,17 +155,17 @@ async function pointOf(
   signal: AbortSignal,
   warnings: string[],
 ): Promise<BackupPoint> {
-  const { from, until: given, cluster, skipDamaged, ...settings } = backup;
+  const { from, until: given, cluster, skipDamaged, backupKey, ...settings } = backup;
   const until = limitOf(given);
   if ((await stat(from).catch(() => undefined))?.isFile()) {
     if (until !== undefined) throw needsLaterWrites("until");
-    const source = await encryptedSource(from, settings.backupKey);
+    const source = await encryptedSource(from, backupKey);
     return source ? { kind: "stored", source } : { kind: "file", file: from };
   }
   const warn = (message: string) => void warnings.push(message);
   const open = targetOpener(settings, { logger: { warn }, clock: nodeClock });
   const target = open(signal, undefined, parseLocation(from, "from"));
-  const key = new BackupKey(settings.backupKey);
+  const key = new BackupKey(backupKey);
   return {
     kind: "latest",
     latest: { target, key, until, cluster, skipDamaged, clock: nodeClock, warn },

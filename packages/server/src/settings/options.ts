@@ -7,6 +7,7 @@ import {
   CredentialsError,
   checkedCredentials,
   type ResolvedBackupSettings,
+  secretsText,
 } from "@d-engine/backup/internal";
 import { nearest } from "@d-engine/client/internal";
 import {
@@ -106,7 +107,10 @@ export interface EngineSettings
 
 /** Settings as passed by the user. All are optional, and `undefined` selects the default. */
 export type EngineSettingsInput = {
-  readonly [K in Exclude<keyof EngineSettings, "nodeId">]?: EngineSettings[K] | undefined;
+  readonly [K in Exclude<keyof EngineSettings, "nodeId">]?:
+    | EngineSettings[K]
+    | (K extends "backupKey" ? readonly (string | undefined)[] : never)
+    | undefined;
 } & {
   /**
    * This node's id, 1 or greater. `"auto"` selects the member of `initialCluster` whose address
@@ -193,6 +197,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   problems.push(...problemsOf(securityConflicts(security)));
   const backups = { ...pick(given, BACKUP_DEFAULTS), ...credentialsOf(problems, input) };
   checkFields<Required<BackupSettings>>(problems, backups, BACKUP_RULES);
+  if (Array.isArray(input.backupKey)) backups.backupKey = secretsText(input.backupKey);
   problems.push(...problemsOf(backupConflicts(backups)));
   const room = pick(given, QUOTA_DEFAULTS);
   checkFields(problems, room, QUOTA_RULES);
