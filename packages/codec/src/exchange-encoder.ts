@@ -64,11 +64,10 @@ function fieldsOf(exchange: AnyExchange): string {
 
 function conditionsOf(tag: number, conditions: readonly ExchangeCondition[]): string {
   let fields = "";
-  for (const one of conditions)
-    fields += delimited(
-      tag,
-      text(0x0a, one.key) + text(0x12, one.rangeEnd) + number(0x18, one.number),
-    );
+  for (const one of conditions) {
+    const rangeEnd = one.rangeEnd === "" ? "" : text(0x12, one.rangeEnd);
+    fields += delimited(tag, text(0x0a, one.key) + rangeEnd + number(0x18, one.number));
+  }
   return fields;
 }
 

@@ -9,37 +9,35 @@ export class ClockWatch {
   readonly #clock: Clock;
   readonly #jumpMs: number;
   #wallMs: number;
-  #monotonicMs: number;
+  /** The monotonic time of the last check. */
+  checkedMs: number;
 
   constructor(clock: Clock, jumpMs: number) {
     this.#clock = clock;
     this.#jumpMs = jumpMs;
     this.#wallMs = clock.wallMs();
-    this.#monotonicMs = clock.nowMs();
+    this.checkedMs = clock.nowMs();
   }
 
   /** Milliseconds that the wall clock gained since the last check, or 0 within the threshold. */
   jumpMs(): number {
     const wallMs = this.#clock.wallMs();
     const monotonicMs = this.#clock.nowMs();
-    const driftMs = this.#driftMs(wallMs, monotonicMs);
+    const jumpMs = this.#jumpAt(wallMs, monotonicMs);
     this.#wallMs = wallMs;
-    this.#monotonicMs = monotonicMs;
-    return this.#isJump(driftMs) ? driftMs : 0;
+    this.checkedMs = monotonicMs;
+    return jumpMs;
   }
 
   /**
    * Whether the next check will report a jump. If so, leases must not be trusted in the meantime.
    */
   havePartedAt(nowMs: number): boolean {
-    return this.#isJump(this.#driftMs(this.#clock.wallMs(), nowMs));
+    return this.#jumpAt(this.#clock.wallMs(), nowMs) !== 0;
   }
 
-  #driftMs(wallMs: number, monotonicMs: number): number {
-    return wallMs - this.#wallMs - (monotonicMs - this.#monotonicMs);
-  }
-
-  #isJump(driftMs: number): boolean {
-    return Math.abs(driftMs) > this.#jumpMs;
+  #jumpAt(wallMs: number, monotonicMs: number): number {
+    const driftMs = wallMs - this.#wallMs - (monotonicMs - this.checkedMs);
+    return Math.abs(driftMs) > this.#jumpMs ? driftMs : 0;
   }
 }

@@ -9,7 +9,8 @@ import { ended } from "./shared-processes.js";
  * The most calls of our own functions that one operation of a guest may cost. Applications rarely
  * run this code often enough for V8 to optimize it, so its time follows this number. The processes'
  * clocks and timers are stopped, so the number does not depend on the machine's load. The host
- * makes about 20 calls more if its disk is too slow for blocking writes.
+ * makes about 20 calls more if its disk is too slow for blocking writes. A guest's job varies by one
+ * or two calls, and costs two more on Node.js 24 than on 20, so keep it a few calls under its budget.
  */
 const budgets = [
   { operation: "get", guest: 100, host: 130 },
@@ -18,7 +19,7 @@ const budgets = [
   { operation: "job", guest: 520, host: 2_200 },
 ] as const;
 
-/** About one round of jobs in four makes 20 calls more per job. */
+/** In about one round of four, a worker sees the last one leave, which costs 20 calls per job. */
 const rounds = 7;
 const operationsPerRound = 40;
 

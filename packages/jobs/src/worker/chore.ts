@@ -22,10 +22,11 @@ export class Chore {
 
   /** Runs the work within `delayMs`. Requests are merged, and the earliest counts. */
   request(delayMs = 0): void {
-    const dueMs = Math.max(this.#notBeforeMs, this.#clock.nowMs() + delayMs);
+    const nowMs = this.#clock.nowMs();
+    const dueMs = Math.max(this.#notBeforeMs, nowMs + delayMs);
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
-    this.#schedule();
+    this.#schedule(nowMs);
   }
 
   stop(): void {
@@ -33,10 +34,10 @@ export class Chore {
     this.#timer?.cancel();
   }
 
-  #schedule(): void {
+  #schedule(nowMs: number): void {
     this.#timer?.cancel();
-    if (this.#isRunning || this.#isStopped || this.#dueMs === Number.POSITIVE_INFINITY) return;
-    const delayMs = Math.max(this.#dueMs, this.#notBeforeMs) - this.#clock.nowMs();
+    if (this.#isRunning || this.#isStopped) return;
+    const delayMs = Math.max(this.#dueMs, this.#notBeforeMs) - nowMs;
     if (delayMs <= 0) void this.#run();
     else this.#timer = this.#clock.setTimer(delayMs, () => void this.#run());
   }
@@ -52,6 +53,6 @@ export class Chore {
       this.#notBeforeMs = this.#dueMs = this.#clock.nowMs() + this.#backoff.nextMs();
     }
     this.#isRunning = false;
-    this.#schedule();
+    if (this.#dueMs !== Number.POSITIVE_INFINITY) this.#schedule(this.#clock.nowMs());
   }
 }

@@ -49,7 +49,7 @@ export class LeaseTime {
         for (const listener of [...this.#listeners.keys()]) listener();
       });
     }
-    return this.#clock.nowMs() + this.#sleptMs;
+    return this.#watch.checkedMs + this.#sleptMs;
   }
 
   /** Calls `listener` within `withinMs` of each resume from suspend. Returns an unsubscribe function. */
