@@ -1,5 +1,6 @@
 /** Internals shared with the console, the adapters and job queues. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
+export { addToKey } from "./counter/add-to-key.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
 export { CopyGroup } from "./internal/copy-group.js";
 export { atDate } from "./internal/date-alarm.js";

@@ -98,6 +98,11 @@ const uses: Record<string, [use: (client: Client) => Promise<unknown>, expected:
   ],
   inspectQueue: [(c) => api.inspectQueue(c, "a").inspect("1"), undefined],
   keyvStore: [(c) => api.keyvStore(c).set("a", "b"), true],
+  rateLimiter: [
+    async (c) =>
+      (await api.rateLimiter(c, { points: 3, duration: 0 }).consume("a")).remainingPoints,
+    2,
+  ],
   rateLimitStore: [async (c) => (await api.rateLimitStore(c).increment("a")).totalHits, 1],
   Redlock: [(c) => new api.Redlock([c]).using(["a"], 10_000, () => 7), 7],
   runCoordinator: [(c) => api.runCoordinator(c).shouldRun("a", 1_000), true],
@@ -107,6 +112,10 @@ const uses: Record<string, [use: (client: Client) => Promise<unknown>, expected:
       return promisify(store.length.bind(store))();
     },
     0,
+  ],
+  throttlerStorage: [
+    async (c) => (await api.throttlerStorage(c).increment("a", 1_000, 1, 0, "b")).totalHits,
+    1,
   ],
   unstorageDriver: [(c) => api.unstorageDriver(c).getItem("a"), null],
 };

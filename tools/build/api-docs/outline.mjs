@@ -152,6 +152,8 @@ you install the library yourself. The guides are [BullMQ](../bullmq.md) and [Ada
       adapter("Fastify", "enginePlugin"),
       adapter("express-session", "sessionStore"),
       adapter("express-rate-limit", "rateLimitStore"),
+      adapter("NestJS throttler", "throttlerStorage"),
+      adapter("rate-limiter-flexible", "rateLimiter"),
       adapter("Keyv", "keyvStore"),
       adapter("unstorage", "unstorageDriver"),
       adapter("node-cron", "runCoordinator"),

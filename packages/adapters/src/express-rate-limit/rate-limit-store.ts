@@ -2,11 +2,9 @@ import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/
 import { declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { textOf } from "../entries.js";
 import { ttlOf } from "../expiry.js";
-import { warn } from "../warn.js";
+import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "../window-keys.js";
 import { limiterPrefix } from "./limiter-prefix.js";
-import { WindowKeySpace, type WindowKeys } from "./window-keys.js";
 
 /** A client's hit count in the current window. */
 export interface RateLimitHits {
@@ -100,7 +98,7 @@ class EngineRateLimitStore implements RateLimitStore {
     this.#client = client;
     this.#isPrefixGiven = prefix !== undefined;
     this.prefix = prefix ?? "rate-limit/";
-    this.#keys = new WindowKeySpace(client, this.prefix);
+    this.#keys = new WindowKeySpace(client, this.prefix, "rateLimitStore");
   }
 
   init(options: { readonly windowMs: number; readonly limit?: unknown }): void {
@@ -112,7 +110,7 @@ class EngineRateLimitStore implements RateLimitStore {
     this.#hasLimiter = true;
     const limiter = { windowMs, limit: options.limit, isPrefixGiven: this.#isPrefixGiven };
     this.prefix = limiterPrefix(this.#client, this.prefix, limiter);
-    this.#keys = new WindowKeySpace(this.#client, this.prefix);
+    this.#keys = new WindowKeySpace(this.#client, this.prefix, "rateLimitStore");
   }
 
   async get(key: string): Promise<RateLimitHits | undefined> {
@@ -231,28 +229,12 @@ function windowError(windowMs: number, given: unknown): EngineError | undefined 
   return new EngineError("INVALID_REQUEST", message);
 }
 
-function deletesOf({ hits, end }: WindowKeys): TxnStep[] {
-  return [
-    { kind: "delete", keys: hits },
-    { kind: "delete", keys: end },
-  ];
-}
-
 function recordOf(result: TxnStepResult | undefined): KeyRecord | undefined {
   return result?.kind === "range" ? result.entries[0] : undefined;
 }
 
 function windowOf(hits: KeyRecord | undefined, end: KeyRecord | undefined): Window | undefined {
   return hits && end && { hits, end, endsMs: endsMsOf(end) };
-}
-
-/** Treats an unreadable window as ended, because failing would lock its client out permanently. */
-function endsMsOf({ key, value }: KeyRecord): number {
-  const endsMs = value.length === 0 ? Number.NaN : Number(textOf(value));
-  if (!Number.isNaN(endsMs)) return endsMs;
-  const what = `the rate limit key ${textOf(key)} does not hold a time, so its count starts over`;
-  warn(`${what}; keep other writers away from the store's prefix`);
-  return 0;
 }
 
 function hitsOf({ hits, end, endsMs }: Window): RateLimitHits {

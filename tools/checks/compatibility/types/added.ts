@@ -14,6 +14,13 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "ImportResult",
     "importKeys",
   ],
+  "d-engine/adapters/nestjs-throttler": [
+    "ThrottlerHits",
+    "ThrottlerStorage",
+    "ThrottlerStorageOptions",
+    "throttlerStorage",
+  ],
+  "d-engine/adapters/rate-limiter-flexible": ["RateLimiterOptions", "rateLimiter"],
   "d-engine/coordination": ["CounterAddOptions"],
   "d-engine/jobs": ["JobUndo", "UndoContext"],
 };

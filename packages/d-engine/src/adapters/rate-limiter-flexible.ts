@@ -1,0 +1,2 @@
+/** Re-exports `@d-engine/adapters/rate-limiter-flexible` from the main package. */
+export * from "@d-engine/adapters/rate-limiter-flexible";
