@@ -1,6 +1,10 @@
 /** Shared with the other d-engine packages. Not a public API: it may change in any release. */
 
 export {
+  CHANNEL_BATCH_MAX,
+  CHANNEL_NAME_BYTES_MAX,
+  CHANNEL_VALUE_BYTES_MAX,
+  type ChannelMessage,
   EXCHANGE_ENTRIES_MAX,
   type ExchangeChange,
   type ExchangeCondition,
@@ -8,6 +12,7 @@ export {
   type ExchangeTake,
   type ExchangeTrim,
   type ExchangeWrite,
+  type LinkEvent,
 } from "@d-engine/codec/internal";
 export { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "./api/admin/admin-calls.js";
 export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
@@ -48,6 +53,8 @@ export { declareCall, declareOptions } from "./api/arguments/declare-call.js";
 export { nearest } from "./api/arguments/nearest.js";
 export { shownArgument } from "./api/arguments/shown-argument.js";
 export { type ChangeSource, Changes } from "./api/changes.js";
+export { ChannelPort } from "./api/channels/channel-port.js";
+export { NameIndex } from "./api/channels/name-index.js";
 export { CALL_CHECKS, type ClusterView, READ_CHECKS } from "./api/client-types.js";
 export { afterPrefix, compareBytes, isKeys, spanOf } from "./api/key-selection.js";
 export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
@@ -86,7 +93,7 @@ export { probe } from "./api/sessions/probe.js";
 export { SingleReader, type StreamOwner } from "./api/single-reader.js";
 export { systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
-export { restacked, traced, tracedFailure, withCaller } from "./api/traced.js";
+export { restacked, traced, tracedError, tracedFailure, withCaller } from "./api/traced.js";
 export { neverBegan, WATCH_CHECKS } from "./api/watch-types.js";
 export {
   type ResolvedConnectOptions,

@@ -1,6 +1,22 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 
 export {
+  CHANNEL_BATCH_MAX,
+  CHANNEL_NAME_BYTES_MAX,
+  CHANNEL_VALUE_BYTES_MAX,
+  type ChannelMessage,
+  type ChannelRequest,
+  type ChannelResponse,
+  type ChannelSubscription,
+  decodeChannelRequest,
+  decodeChannelResponse,
+  encodeChannelRequest,
+  encodeChannelResponse,
+  encodeLinkEvent,
+  type LinkEvent,
+} from "./channel.js";
+export { asChannelPayload, channelPayloadIn, isChannelQuery } from "./channel-query.js";
+export {
   asDetail,
   EXCHANGE_ENTRIES_MAX,
   type ExchangeChange,

@@ -1,4 +1,5 @@
 import { assertNever } from "@d-engine/core";
+import { asChannelPayload, CHANNEL_TAG } from "./channel-query.js";
 import type { Draft } from "./draft.js";
 import type { KvQuery, LeaseListQuery, LeaseTimeToLiveQuery, RangeQuery } from "./kv-command.js";
 import { newRange, readRange } from "./kv-range.js";
@@ -15,9 +16,15 @@ export function decodeKvQuery(bytes: Uint8Array): KvQuery {
   const reader = new Reader(bytes);
   reader.limitFields(fieldsMax);
   let query: QueryDraft | undefined;
+  let payload: Uint8Array | undefined;
   let selected: SelectionDraft | undefined;
   while (reader.hasMore()) {
     const tag = reader.tag("Query");
+    if (tag === CHANNEL_TAG) {
+      payload = reader.byteField("Query.channel");
+      query = undefined;
+      continue;
+    }
     if (tag === 0x22) {
       selected ??= newSelection();
       const outer = reader.enter("Query.selection");
@@ -27,7 +34,7 @@ export function decodeKvQuery(bytes: Uint8Array): KvQuery {
     }
     const kind = queryKinds[(tag >>> 3) - 1];
     if (kind === undefined || (tag & 7) !== LENGTH_DELIMITED) {
-      reader.skipUnknown("Query", tag, tag >>> 3 <= 4);
+      reader.skipUnknown("Query", tag, tag >>> 3 <= 5);
       continue;
     }
     if (query?.kind !== kind) query = newQuery(kind);
@@ -35,6 +42,7 @@ export function decodeKvQuery(bytes: Uint8Array): KvQuery {
     readMember(reader, query);
     reader.leave(outer);
   }
+  if (query === undefined && payload !== undefined) return asChannelPayload(payload);
   if (query === undefined) return reader.fail("Query", "no query of a known type");
   const selection = selectionOf(selected);
   return query.kind === "range" && selection !== undefined ? { ...query, selection } : query;

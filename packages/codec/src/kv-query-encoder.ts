@@ -1,4 +1,5 @@
 import { assertNever } from "@d-engine/core";
+import { channelPayloadIn, encodeChannelPayload } from "./channel-query.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { KvQuery } from "./kv-command.js";
 import { rangeSize, writeRange } from "./kv-range.js";
@@ -8,6 +9,8 @@ import { Writer } from "./writer.js";
 
 /** Encodes a `d_engine.kv.v1.Query`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQuery(query: KvQuery): Uint8Array {
+  const payload = channelPayloadIn(query);
+  if (payload !== undefined) return encodeChannelPayload(payload);
   const size = memberSize(query);
   const selection = query.kind === "range" ? query.selection : undefined;
   const selectionBytes = selection === undefined ? 0 : selectionSize(selection);

@@ -1,4 +1,5 @@
 import { assertNever } from "@d-engine/core";
+import { asChannelPayload, CHANNEL_TAG } from "./channel-query.js";
 import type { KvQueryResult } from "./kv-command.js";
 import {
   newRangeResult,
@@ -15,16 +16,22 @@ import { LENGTH_DELIMITED } from "./wire-type.js";
 export function decodeKvQueryResult(bytes: Uint8Array): KvQueryResult {
   const reader = new Reader(bytes);
   let result: ResultDraft | undefined;
+  let payload: Uint8Array | undefined;
   let selected = false;
   while (reader.hasMore()) {
     const tag = reader.tag("QueryResult");
+    if (tag === CHANNEL_TAG) {
+      payload = reader.byteField("QueryResult.channel");
+      result = undefined;
+      continue;
+    }
     if (tag === 0x20) {
       selected = reader.flag("QueryResult.selected");
       continue;
     }
     const kind = resultKinds[(tag >>> 3) - 1];
     if (kind === undefined || (tag & 7) !== LENGTH_DELIMITED) {
-      reader.skipUnknown("QueryResult", tag, tag >>> 3 <= 4);
+      reader.skipUnknown("QueryResult", tag, tag >>> 3 <= 5);
       continue;
     }
     if (result?.kind !== kind) result = newResult(kind);
@@ -33,6 +40,7 @@ export function decodeKvQueryResult(bytes: Uint8Array): KvQueryResult {
     reader.leave(outer);
   }
   if (result === undefined) {
+    if (payload !== undefined) return asChannelPayload(payload);
     return reader.fail("QueryResult", "no result of a known type");
   }
   return result.kind === "range" && selected ? { ...result, selected } : result;

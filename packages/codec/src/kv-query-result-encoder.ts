@@ -1,4 +1,5 @@
 import { assertNever } from "@d-engine/core";
+import { channelPayloadIn, encodeChannelPayload } from "./channel-query.js";
 import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.js";
 import type { KvQueryResult, LeaseStatus } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
@@ -7,6 +8,8 @@ import { checkUint64, Writer } from "./writer.js";
 
 /** Encodes a `d_engine.kv.v1.QueryResult`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQueryResult(result: KvQueryResult): Uint8Array {
+  const payload = channelPayloadIn(result);
+  if (payload !== undefined) return encodeChannelPayload(payload);
   const size = memberSize(result);
   const selected = result.kind === "range" && result.selected === true;
   const writer = new Writer(new Uint8Array(delimitedSize(size) + flagSize(selected)));

@@ -6,6 +6,13 @@
 
 export type { BarrierWaitOptions } from "./barrier/barrier.js";
 export { Barrier, barrier } from "./barrier/barrier.js";
+export { Channel, channel, type SubscribeOptions } from "./channel/channel.js";
+export type {
+  ChannelEvent,
+  MissedEvent,
+  PrefixEvent,
+  Subscription,
+} from "./channel/subscription.js";
 export type { CoordinationClient } from "./coordination-client.js";
 export { Counter, type CounterAddOptions, counter } from "./counter/counter.js";
 export type { ElectOptions } from "./election/elect.js";

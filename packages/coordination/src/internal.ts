@@ -1,4 +1,5 @@
 /** Internals shared with the console, the adapters and job queues. Not for use by applications. */
+export { type ListenEvent, type Listening, listen } from "./channel/listen.js";
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { addToKey } from "./counter/add-to-key.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";

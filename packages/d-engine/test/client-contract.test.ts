@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import type { PagesOptions } from "@d-engine/client";
 import { connect, type EngineClient, type Watch, type WatchEvent } from "@d-engine/client";
+import { channel } from "@d-engine/coordination";
 import { ThreadClient, ThreadLink } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HostElection } from "../src/shared/host-election.js";
@@ -144,6 +145,22 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
       count: 3,
       entries: [],
     });
+  });
+
+  it("passes messages to its own subscriptions and to another client's, in order", async () => {
+    const name = fresh();
+    const other = isAlone ? client : (await cluster.follower()).client();
+    await using own = await channel(client, name).subscribe();
+    await using others = await channel(other, name).subscribe();
+    const values = Array.from({ length: 1_500 }, (_, at) => at);
+    await Promise.all(values.map((value) => channel(client, name).publish(value)));
+    for (const events of [own, others]) {
+      for (const value of values) {
+        const { value: event } = await events.next();
+        if (isReplaced && event?.kind === "missed") break;
+        expect(event).toEqual({ kind: "message", value });
+      }
+    }
   });
 
   it("rejects ready() with CLOSED if the watch was closed before it was established", async () => {

@@ -66,6 +66,10 @@ export const ADVICE: Readonly<Record<string, string>> = {
   lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
   lease_deferred_renewals_total: "rising is normal: the node is idle and has no peers",
   workers_waiting: "0 is normal: only a queue's sole worker waits for long",
+  channel_overflows_total:
+    "rising: a subscriber's process is blocked, or slower than its publishers",
+  channel_refusals_total:
+    "rising: over 20,000 clients or 200,000 subscriptions; subscribe by prefix",
   transactions_turned_away_total:
     "rising: a process runs over 64 conflicting transactions at once, or one takes over 2 s",
   workers_turned_away_total: "rising: jobs start one round trip later; use fewer workers",

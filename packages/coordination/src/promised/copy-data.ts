@@ -9,6 +9,7 @@ export function copyData(value: unknown, copies = new Map<object, unknown>()): u
   if (copies.has(value)) return copies.get(value);
   const tag = Object.prototype.toString.call(value);
   if (tag === "[object Date]") return new Date((value as Date).getTime());
+  if (tag === "[object Uint8Array]") return new Uint8Array(value as Uint8Array);
   if (tag !== "[object Object]" && tag !== "[object Array]") return value;
   const copy: object = Array.isArray(value)
     ? new Array(value.length)

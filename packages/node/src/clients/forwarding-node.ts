@@ -1,6 +1,7 @@
 import type { EngineClient, KeyValue, ReadOptions } from "@d-engine/client";
 import type { EncodingClient, WriteOptions } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
+import { isChannelQuery } from "@d-engine/codec/internal";
 import type { CancelSignal, Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
 import type { Health } from "../driver/condition/health.js";
 import type { DeadlineOptions } from "../driver/request-options.js";
@@ -128,12 +129,18 @@ export class ForwardingNode implements LocalNode {
 
   query(query: Uint8Array | KvQuery, options: QueryRequestOptions = {}): Promise<KvQueryResult> {
     if (this.#node.isOnlyMember) return this.#node.query(query, options);
-    return this.#read(
-      () => this.#node.query(query, options),
-      options,
-      (client, bounds) =>
-        client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
-    );
+    const here = () => this.#node.query(query, options);
+    const there = (client: EncodingClient, bounds: ReadOptions) =>
+      client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds);
+    if (!isChannelQuery(query)) return this.#read(here, options, there);
+    // Only the leader serves channels. It may hold the call, so it must learn of a cancellation.
+    const forward = (client: EncodingClient, bounds: ReadOptions) => {
+      const signal = bounds.signal ?? abortSignalOf(options.signal);
+      return there(client, { ...bounds, ...(signal && { signal }) });
+    };
+    return this.#node.driver.leads
+      ? this.#orForward(here(), options, forward)
+      : this.#link.forward(forward, boundsOf(options));
   }
 
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch {

@@ -25,6 +25,7 @@ import {
   type WriteOptions,
 } from "@d-engine/client/internal";
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
+import { isChannelQuery } from "@d-engine/codec/internal";
 import type { Clock, NodeId } from "@d-engine/core";
 import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
 import { BackpressureQueue } from "../kv-node/backpressure-queue.js";
@@ -33,6 +34,7 @@ import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
 import { ProcessRef } from "../kv-node/process-ref.js";
 import { queueOf, WriteLane } from "../kv-node/write-lane.js";
+import { REMOTE_WAIT_MS } from "../streams/limits.js";
 import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
 import type { Forwarded, LeaderLink } from "./leader-link.js";
 import { LongTasks } from "./long-tasks.js";
@@ -171,8 +173,21 @@ export class NodeBackend implements Backend {
   }
 
   query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
+    if (isChannelQuery(query)) return this.#channel(query, options);
     const here = () => this.#reads.run((bounds) => this.#node.query(query, bounds), 0, options);
     return this.#read(here, (peers, rest) => peers.query(query, rest), options);
+  }
+
+  /** Only the leader serves channels. */
+  #channel(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
+    const [node, link] = [this.#node, this.#link];
+    const here = () => node.query(query, options);
+    if (link === undefined || node.isOnlyMember) return this.#keepAlive.during(here());
+    // The leader holds a forwarded call only briefly, and `close` waits for it.
+    const limitMs = node.driver.options.requestTimeoutMs + 2 * REMOTE_WAIT_MS;
+    const there: Forwarded<EncodingClient, ReadOptions, KvQueryResult> = (peers, rest) =>
+      peers.query(query, { ...rest, timeoutMs: Math.min(rest.timeoutMs, limitMs) });
+    return this.#keepAlive.during(this.#atLeader(link, here, there, options));
   }
 
   /** Watches the changes that this node applies, in any role, without contacting other nodes. */

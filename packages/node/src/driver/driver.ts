@@ -79,6 +79,8 @@ export class Driver<Result> {
   /** Returns when the latest block of the event loop ended (rule: blocked-calls). @internal */
   readonly blockEndedMs: () => number;
   readonly electionTimeoutMs: number;
+  /** @internal */
+  readonly random: DriverSetup<Result>["random"];
   /** See `DriverSetup.skipsMaintenance`. */
   readonly skipsMaintenance: boolean;
   /** Called before the node closes or changes its membership; see `proposeDeferred`. @internal */
@@ -139,6 +141,7 @@ export class Driver<Result> {
     this.counters = parts.counters;
     this.reservations = setup.reservations ?? NO_RESERVED_IDS;
     this.electionTimeoutMs = setup.raftOptions.electionTimeoutMs;
+    this.random = setup.random;
     this.alarms = setup.alarms ?? NO_ALARMS;
     this.blockEndedMs = parts.requests.blocks.endedMs;
     this.#hasRoomForDeferred = setup.raftOptions.uncommittedBytesMax >= deferredBytesMax;

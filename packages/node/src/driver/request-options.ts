@@ -21,4 +21,6 @@ export interface MembershipChangeOptions extends DeadlineOptions {
 export interface DriverReadOptions extends DeadlineOptions {
   /** Defaults to the node's `defaultConsistency`. */
   readonly consistency?: Consistency | undefined;
+  /** Makes the read linearizable, whatever clients may ask for. @internal */
+  readonly confirmsLeader?: boolean | undefined;
 }

@@ -14,7 +14,7 @@ import {
   type WriteCommand,
   withIdentity,
 } from "@d-engine/codec";
-import { isWaitingExchange } from "@d-engine/codec/internal";
+import { channelPayloadIn, isWaitingExchange } from "@d-engine/codec/internal";
 import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-engine/core";
 import { DamagedPage } from "@d-engine/core/internal";
 import {
@@ -60,6 +60,7 @@ import type {
 import { getAll, PART, type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
+import { NodeChannels } from "./node-channels.js";
 import type { MaintenanceCommand } from "./timed-store.js";
 import { FAILED, TurnQueue } from "./turn-queue.js";
 import { UrgentExpiry } from "./urgent-expiry.js";
@@ -108,6 +109,8 @@ export class KvNode implements LocalNode {
   readonly deferred: DeferredRenewals;
   /** @internal */
   readonly turns: TurnQueue;
+  /** Created by the first request of a channel. @internal */
+  channels: NodeChannels | undefined;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #releases: EarlyReleases;
@@ -159,6 +162,7 @@ export class KvNode implements LocalNode {
     void driver.closed.then(() => this.turns.clear());
     store.onAuthChanged = () => {
       this.#watches.reviewReaders();
+      this.channels?.hub.reviewAccess();
       guard?.review();
     };
     this.auth = new StoreAuth({
@@ -545,6 +549,16 @@ export class KvNode implements LocalNode {
       decoded = query instanceof Uint8Array ? decodedQuery(query) : query;
     } catch (error) {
       return Promise.reject(error);
+    }
+    const payload = channelPayloadIn(decoded);
+    if (payload !== undefined) {
+      const { driver, store } = this;
+      this.channels ??= new NodeChannels({
+        driver,
+        store,
+        checkLeads: () => this.#intake.checkLeads(),
+      });
+      return this.channels.serve(payload, options);
     }
     if (decoded.kind === "range") decoded = shortSpan(decoded);
     const bytesMax = options?.bytesMax ?? queryBytesDefault;

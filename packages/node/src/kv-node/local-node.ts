@@ -132,6 +132,8 @@ export interface ReadRequestOptions extends DriverReadOptions {
 }
 
 export interface QueryRequestOptions extends ReadRequestOptions {
+  /** Shortens the time for which a subscriber's request is held. @internal */
+  readonly waitMsMax?: number | undefined;
   /** Approximate size limit for the returned entries. At least one entry is always returned. */
   readonly bytesMax?: number | undefined;
 }

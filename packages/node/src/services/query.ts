@@ -3,6 +3,7 @@ import { kvService } from "@d-engine/proto";
 import { queryAnswerBytes } from "../kv-node/answer-bytes.js";
 import type { LocalNode } from "../kv-node/local-node.js";
 import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.js";
+import { REMOTE_WAIT_MS } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
 /** Serves one query. `QueryResult` has no error field; see `ServeUnary`. */
@@ -13,7 +14,13 @@ export function query(node: LocalNode): ServeUnary {
     const { consistencyPolicy } = decodeRequest(schema, bytes);
     const asked = queryOf(bytesOfField(schema, schema.field.query.number, bytes));
     const consistency = consistencyOf(consistencyPolicy);
-    const result = await node.query(asked, { consistency, caller, signal, timeoutMs });
+    const result = await node.query(asked, {
+      consistency,
+      caller,
+      signal,
+      timeoutMs,
+      waitMsMax: REMOTE_WAIT_MS,
+    });
     call.reserve?.(queryAnswerBytes(result));
     return { body: encodeKvQueryResult(result) };
   };

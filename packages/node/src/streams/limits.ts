@@ -37,8 +37,8 @@ export interface StreamLimits {
 }
 
 /**
- * How long the leader holds the exchange of an idle worker on another machine. A pending call costs
- * pings, and delays the drain of its connection.
+ * How long the leader holds the call of an idle worker or subscriber on another machine. A pending call
+ * costs pings, and delays the drain of its connection.
  */
 export const REMOTE_WAIT_MS = 1_000;
 

@@ -156,8 +156,8 @@ export class SharedBackend implements Backend, WriteOrder {
     return this.#read((backend, rest) => backend.scan(prefix, rest), options);
   }
 
-  query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
-    return this.#read((backend, rest) => backend.query(query, rest), options);
+  query(query: KvQuery, options: Parameters<Backend["query"]>[1]): Promise<KvQueryResult> {
+    return this.#read((backend, rest) => backend.query(query, rest), options, options?.mayBeHeld);
   }
 
   /** Uses the socket even in the host, so that a watch resumes on the next host without a gap. */
@@ -216,11 +216,13 @@ export class SharedBackend implements Backend, WriteOrder {
   #read<T>(
     call: (backend: Backend, options: ReadOptions | undefined) => Promise<T>,
     options: ReadOptions | undefined,
+    mayBeHeld?: boolean,
   ): Promise<T> {
     const connection = this.#connection;
     return this.#route(
       (host) => call(host, options),
       () => connection.read((rest) => attempted(() => call(connection.backend, rest)), options),
+      mayBeHeld,
     );
   }
 

@@ -300,6 +300,24 @@ export const METRICS: readonly MetricRow[] = [
   counter("transactions_turned_away_total", "conflicting transactions that got no turn", (r) => {
     return r.waitingTransactions?.turnedAway ?? 0;
   }),
+  gauge("channel_clients", "publishers and subscribers that this leader serves", (r) => {
+    return r.channels?.links ?? 0;
+  }),
+  gauge("channel_subscriptions", "subscriptions to channels at this leader", (r) => {
+    return r.channels?.subscriptions ?? 0;
+  }),
+  gauge("channel_buffered_bytes", "memory for messages that subscribers have yet to fetch", (r) => {
+    return r.channels?.bufferedBytes ?? 0;
+  }),
+  counter("channel_messages_total", "messages published to channels", (r) => {
+    return r.channels?.messages ?? 0;
+  }),
+  counter("channel_overflows_total", "subscribers that missed messages at a full buffer", (r) => {
+    return r.channels?.overflows ?? 0;
+  }),
+  counter("channel_refusals_total", "clients and subscriptions refused at their limits", (r) => {
+    return r.channels?.refusals ?? 0;
+  }),
   gauge("watches", "open watches", ({ watch }) => watch.watches),
   gauge("watches_behind", "watches that are still catching up", (r) => r.watch.watchesBehind),
   counter(

@@ -48,6 +48,14 @@ export interface NodeReading {
   readonly deferredRenewals?: number;
   readonly waitingWorkers?: { readonly size: number; readonly turnedAway: number };
   readonly waitingTransactions?: { readonly size: number; readonly turnedAway: number };
+  readonly channels?:
+    | Readonly<
+        Record<
+          "links" | "subscriptions" | "bufferedBytes" | "messages" | "overflows" | "refusals",
+          number
+        >
+      >
+    | undefined;
   /** The number of limits that differ between members. */
   readonly differingLimits?: number;
   /** Set if scheduled backups are on. */
@@ -119,6 +127,7 @@ export function readNode(
     standbyRenewals: node.standbyRenewals,
     deferredRenewals: node.deferred.count,
     waitingWorkers: { size: node.waiting.size, turnedAway: node.waiting.turnedAway },
+    channels: node.channels?.hub.metrics(),
     waitingTransactions: { size: node.turns.size, turnedAway: node.turns.turnedAway },
     integrity: node.integrity,
     differingLimits: node.limitWarnings.length,

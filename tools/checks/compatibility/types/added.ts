@@ -21,6 +21,15 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "throttlerStorage",
   ],
   "d-engine/adapters/rate-limiter-flexible": ["RateLimiterOptions", "rateLimiter"],
-  "d-engine/coordination": ["CounterAddOptions"],
+  "d-engine/coordination": [
+    "Channel",
+    "channel",
+    "ChannelEvent",
+    "CounterAddOptions",
+    "MissedEvent",
+    "PrefixEvent",
+    "SubscribeOptions",
+    "Subscription",
+  ],
   "d-engine/jobs": ["JobUndo", "UndoContext"],
 };

@@ -14,6 +14,7 @@ export type PermissionTarget =
   | { readonly election: string }
   | { readonly barrier: string }
   | { readonly counter: string }
+  | { readonly channel: string }
   | { readonly once: string }
   | { readonly onlyOne: string }
   | { readonly service: string };
@@ -27,6 +28,7 @@ export const NAMED_FOLDERS: Readonly<Record<string, readonly string[]>> = {
   election: ["election"],
   barrier: ["barrier"],
   counter: ["counter"],
+  channel: ["channel"],
   once: ["once"],
   onlyOne: ["only-one"],
   service: ["service"],

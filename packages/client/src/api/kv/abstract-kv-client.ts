@@ -120,6 +120,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   writeOrder: WriteOrder | undefined;
   protected abstract readonly clock: Clock;
   protected readonly sessions = new Set<{ abandon(): void }>();
+  protected lastWork: Promise<void> | undefined;
   readonly #leases = new Set<Lease>();
   #engine: FailingEngine | undefined;
   #scope: RecipeScope | undefined;
@@ -164,6 +165,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     this.#closeListeners ??= new Set();
     this.#closeListeners.add(listener);
     return () => this.#closeListeners?.delete(listener);
+  }
+
+  /** Makes `close` wait for `work`, in place of any earlier work. It must never reject. @internal */
+  closeAfter(work: Promise<void>): void {
+    this.lastWork = work;
   }
 
   /** @internal */

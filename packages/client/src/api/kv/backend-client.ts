@@ -142,7 +142,8 @@ export abstract class BackendClient extends EncodingClient {
     this.#isClosed = true;
     this.#closing?.abort();
     for (const watch of [...(this.#watches ?? [])]) watch.close();
-    this.#closed ??= this.#backend.close();
+    const closeBackend = () => this.#backend.close();
+    this.#closed ??= this.lastWork?.then(closeBackend) ?? closeBackend();
     return this.#closed;
   }
 

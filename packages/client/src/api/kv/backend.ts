@@ -16,6 +16,7 @@ import { AbstractKvClient } from "./abstract-kv-client.js";
 import type { KvWriteOutcome, WriteOptions } from "./kv-port.js";
 
 export type Values = (Uint8Array | undefined)[];
+export type QueryOptions = ReadOptions & Pick<WriteOptions, "mayBeHeld">;
 export type MembershipStream = AsyncIterableIterator<MembershipSnapshot, undefined>;
 
 /**
@@ -38,7 +39,7 @@ export interface Backend {
   get?(key: Bytes, options: ReadOptions | undefined): Promise<Values[number]> | undefined;
   read(keys: readonly Uint8Array[], options: ReadOptions | undefined): Promise<Values>;
   scan(prefix: Uint8Array, options: ReadOptions | undefined): Promise<ScanResult>;
-  query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult>;
+  query(query: KvQuery, options: QueryOptions | undefined): Promise<KvQueryResult>;
   /** Checks and copies `selection` itself, with `spanOf`. */
   watch(selection: KeySelection, options: WatchOptions, owner: StreamOwner): Watch;
   members(options: CallOptions | undefined): Promise<readonly MemberInfo[]>;

@@ -33,7 +33,7 @@ export interface WriteOptions extends CallOptions {
    * only when it is durable.
    */
   readonly onOrdered?: () => void;
-  /** For `carry`: the node may hold the write for long, so a late response is not a sign of trouble. */
+  /** For `carry` and `query`: the node may hold the call for long, so a late response is not a sign of trouble. */
   readonly mayBeHeld?: boolean;
   /** The node lets the write pass no earlier one of the same caller that has this option. */
   readonly keepsOrder?: boolean;

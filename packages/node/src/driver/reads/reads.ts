@@ -103,7 +103,9 @@ export class Reads {
     deferrable: boolean,
   ): Promise<T> {
     const { notServing } = this.#setup;
-    const consistency = consistencyOf(options?.consistency, this.#setup.options);
+    const consistency = options?.confirmsLeader
+      ? "linearizable"
+      : consistencyOf(options?.consistency, this.#setup.options);
     const refusal = notServing();
     if (refusal !== undefined) throw refusal;
     if (consistency !== "linearizable") {

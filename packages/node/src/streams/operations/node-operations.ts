@@ -8,7 +8,7 @@ import {
   sessionEntrySize,
   sessionValueSize,
 } from "@d-engine/codec";
-import { isWaitingExchange } from "@d-engine/codec/internal";
+import { isChannelQuery, isWaitingExchange } from "@d-engine/codec/internal";
 import { Cancellation, type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import { Fifo } from "../../driver/fifo.js";
@@ -92,9 +92,12 @@ export class NodeOperations {
       case "write":
         this.write(operation, operation.keepsOrder ? { origin: this } : undefined);
         break;
+      case "query":
+        if (isChannelQuery(operation.query)) void this.#channel(operation);
+        else this.#reads.add(this.#pendingRead(operation, nowMs));
+        break;
       case "read":
       case "longRead":
-      case "query":
         this.#reads.add(this.#pendingRead(operation, nowMs));
         break;
       case "scan":
@@ -120,7 +123,7 @@ export class NodeOperations {
     this.#cancellations.get(id)?.cancel(canceled());
   }
 
-  /** Answers the exchanges that wait for jobs. One that has been proposed is not affected. */
+  /** Answers the workers and subscribers that wait. An exchange that has been proposed is not affected. */
   endWaits(): void {
     for (const id of this.#waits) this.cancel(id);
   }
@@ -249,6 +252,22 @@ export class NodeOperations {
     } catch (error) {
       this.#failed(read, error);
     }
+  }
+
+  /** Bypasses the throttle, where a waiting subscriber would hold up reads. Its responses are limited in size. */
+  async #channel({ id, query, timeoutMs }: Query): Promise<void> {
+    const { node, caller, sink, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
+    const signal = this.#cancellable(id);
+    this.#waits.add(id);
+    try {
+      const options = { caller, signal, timeoutMs: timeoutMs || undefined, waitMsMax };
+      const result = await node.query(queryOf(query), options);
+      sink.add({ kind: "query", id, answer: encodeKvQueryResult(result) });
+    } catch (error) {
+      this.fail(id, error, "read");
+    }
+    this.#cancellations.delete(id);
+    this.#waits.delete(id);
   }
 
   async #scan(read: PendingRead, { id, prefix, policy }: Scan): Promise<void> {

@@ -1,0 +1,40 @@
+import { writeBytes } from "./fields.js";
+import type { KvQuery, KvQueryResult } from "./kv-command.js";
+import { delimitedSize } from "./wire-type.js";
+import { Writer } from "./writer.js";
+
+/** The tag of both `Query.channel` and `QueryResult.channel`. */
+export const CHANNEL_TAG = 0x2a;
+
+/**
+ * An encoded `ChannelRequest` as a query, or a `ChannelResponse` as its result. The public unions leave
+ * this kind out, so that users' exhaustive switches keep compiling.
+ */
+interface ChannelPayload {
+  readonly kind: "channel";
+  readonly bytes: Uint8Array;
+}
+
+export function asChannelPayload(bytes: Uint8Array): KvQuery & KvQueryResult {
+  const payload: ChannelPayload = { kind: "channel", bytes };
+  return payload as unknown as KvQuery & KvQueryResult;
+}
+
+/** The inverse of `asChannelPayload`. Returns `undefined` for any other query or result. */
+export function channelPayloadIn(
+  carrier: KvQuery | KvQueryResult | ChannelPayload,
+): Uint8Array | undefined {
+  return carrier.kind === "channel" ? carrier.bytes : undefined;
+}
+
+/** Whether a query, encoded or not, is a request of a channel. */
+export function isChannelQuery(query: KvQuery | ChannelPayload | Uint8Array): boolean {
+  return query instanceof Uint8Array ? query[0] === CHANNEL_TAG : query.kind === "channel";
+}
+
+/** Encodes the `Query` or `QueryResult` around `bytes`. */
+export function encodeChannelPayload(bytes: Uint8Array): Uint8Array {
+  const writer = new Writer(new Uint8Array(delimitedSize(bytes.length)));
+  writeBytes(writer, CHANNEL_TAG, bytes);
+  return writer.bytes;
+}
