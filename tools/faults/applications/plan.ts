@@ -12,7 +12,7 @@ export const TASKS = [
   "worker",
   "schedule",
 ] as const;
-export type TaskName = (typeof TASKS)[number] | "transactions";
+export type TaskName = (typeof TASKS)[number] | "transactions" | "channels";
 
 /** A program that a supervisor keeps running. */
 export interface Program {
@@ -117,11 +117,19 @@ export function drawPlan(seed: number): Plan {
     traits: drawTraits(random),
     // The long path does not fit in a socket's address.
     dataDir: random.chance(0.1) ? `/${"d".repeat(random.between(60, 140))}` : "/data",
-    programs,
+    programs: withChannels(programs, new Prng(seed, 100)),
     events,
     rests: machines === 1 && random.chance(0.04),
     delayMs: random.logUniform(0.05, 10),
   };
+}
+
+/** A third of the runs use channels. They draw from their own stream, so the rest of a seed's plan stays. */
+function withChannels(programs: readonly Program[], random: Prng): readonly Program[] {
+  if (!random.chance(0.33)) return programs;
+  return programs.map((program) =>
+    random.chance(0.8) ? { ...program, tasks: [...program.tasks, "channels"] } : program,
+  );
 }
 
 function drawMember(random: Prng, machine: number): Program[] {

@@ -7,6 +7,7 @@ import { isClusterAction } from "./plan.js";
 import { type Finding, Scene } from "./scene.js";
 import { Supervisor } from "./supervisor.js";
 import { Network } from "./system/network.js";
+import { Channels } from "./workloads/channels.js";
 import { readHistory } from "./workloads/history.js";
 import { Jobs } from "./workloads/jobs.js";
 import { LEASE_MS, Locks } from "./workloads/locks.js";
@@ -61,6 +62,7 @@ class Run {
   readonly #transactions: Transactions;
   readonly #locks: Locks;
   readonly #jobs: Jobs;
+  readonly #channels: Channels;
 
   constructor(scene: Scene, plan: Plan, libs: readonly string[]) {
     this.#scene = scene;
@@ -71,6 +73,7 @@ class Run {
     this.#transactions = new Transactions(scene);
     this.#locks = new Locks(scene);
     this.#jobs = new Jobs(scene, () => this.#writes.addedJobs);
+    this.#channels = new Channels(scene, libs.length > 1);
     const tasks: Record<TaskName, (process: AppProcess) => Promise<void>> = {
       writes: (process) => this.#writes.run(process),
       reads: (process) => this.#reads.run(process),
@@ -79,6 +82,7 @@ class Run {
       locks: (process) => this.#locks.runLocks(process),
       leader: (process) => this.#locks.runLeader(process),
       worker: (process) => this.#jobs.runWorker(process),
+      channels: (process) => this.#channels.run(process),
       schedule: (process) => this.#jobs.runSchedule(process),
     };
     const runTasks = (process: AppProcess): void => {
@@ -134,7 +138,12 @@ class Run {
   get #unfinished(): string | undefined {
     for (const { name, pending } of this.#living)
       for (const { what } of pending) return `${name} is waiting for ${what}`;
-    return this.#reads.unfinished ?? this.#locks.unfinished ?? this.#jobs.unfinished;
+    return (
+      this.#reads.unfinished ??
+      this.#locks.unfinished ??
+      this.#jobs.unfinished ??
+      this.#channels.unfinished
+    );
   }
 
   #schedule({ atMs, leadMs, floods = false, action, ambush }: PlannedEvent): void {
@@ -217,6 +226,7 @@ class Run {
         const history = await readHistory(process.client);
         this.#reads.check(history, this.#writes.check(history));
         this.#transactions.check(history);
+        this.#channels.check();
         await this.#updates.check(process);
         isDone = true;
       },
