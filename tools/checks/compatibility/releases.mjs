@@ -6,6 +6,7 @@
  * @property {boolean} sharesDirectories whether it has `SharedEngine` and `--data-dir` for client commands
  * @property {boolean} hasJobs whether it has `queue()` and the BullMQ backend
  * @property {boolean} hasSteps whether its workers run jobs that use steps, progress or `dedupe`
+ * @property {boolean} [hasChannels] whether it has `channel()`
  */
 
 /**

@@ -19,7 +19,9 @@ const load = (name) => (hasLib ? require(name) : import(pathToFileURL(require.re
 /** @type {typeof import("d-engine")} */
 const { EmbeddedEngine, SharedEngine } = await load("d-engine");
 /** @type {typeof import("@d-engine/coordination")} */
-const { acquireLock, counter, tryLock } = await load(`${hasLib ? "" : "@"}d-engine/coordination`);
+const { acquireLock, channel, counter, tryLock } = await load(
+  `${hasLib ? "" : "@"}d-engine/coordination`,
+);
 
 /** @typedef {keyof ReturnType<typeof openQueues>} Library */
 
@@ -111,6 +113,8 @@ export const commands = {
     await visits.close();
     return results;
   },
+  publish: () => channel(client, "news").publish("hello"),
+  subscribe: async () => (await channel(client, "news").subscribe()).close(),
   /** Opens the queues, without starting a worker. Needs 0.3.0. */
   async openQueues() {
     const { queue } = await load("d-engine/jobs");

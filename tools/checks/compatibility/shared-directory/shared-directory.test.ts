@@ -114,6 +114,13 @@ describe.each(RELEASES)(
             const child = [process.execPath, "--print", "process.env.D_ENGINE_NAME"];
             expect(await dir.cli(second, "lock", "job", "--", ...child)).toBe("job\n");
             expect(await agreedHost([host, guest])).toBe(host);
+            if (first === "new" || release.hasChannels) return;
+            const refusal = {
+              code: "VERSION_MISMATCH",
+              message: expect.stringMatching(/^channels/),
+            };
+            for (const call of ["publish", "subscribe"] as const)
+              await expect(guest.call(call)).rejects.toMatchObject(refusal);
           },
         );
 
