@@ -117,7 +117,7 @@ describe.each(RELEASES)(
             if (first === "new" || release.hasChannels) return;
             const refusal = {
               code: "VERSION_MISMATCH",
-              message: expect.stringMatching(/^channels/),
+              message: expect.stringMatching(/channels need/),
             };
             for (const call of ["publish", "subscribe"] as const)
               await expect(guest.call(call)).rejects.toMatchObject(refusal);
