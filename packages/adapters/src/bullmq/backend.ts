@@ -45,9 +45,15 @@ export interface BackendSetup {
 type KeepOption = boolean | number | KeepJobs | undefined;
 type Finished = { result: unknown[] | undefined; finishedOn: number };
 
+/** The keys that a queue has in Redis. */
+const redisKeyTypes = [
+  ...["", "id", "meta", "events", "marker", "limiter", "repeat", "pc", "de"],
+  ...["wait", "waiting-children", "paused", "prioritized", "delayed", "active"],
+  ...["completed", "failed", "stalled", "stalled-check"],
+];
+
 /** BullMQ's backend for one queue. Adds the lifecycle and a worker's methods to its base classes. */
 export class Backend extends BackendCommands implements IQueueBackend {
-  readonly keys = {};
   readonly minimumBlockTimeout = 0.001;
   closing: Promise<void> | undefined;
   readonly #setup: BackendSetup;
@@ -67,6 +73,11 @@ export class Backend extends BackendCommands implements IQueueBackend {
     const onDrained = () => this.#retention.flush();
     this.#consumer = new Consumer({ store, queue, options, workerName, ttlMs, onError, onDrained });
     this.#retention = new Retention(store, queue, onError);
+  }
+
+  /** BullMQ shows these as `queue.keys`. The ioredis adapter can refuse them only if they have names. */
+  get keys(): Record<string, string> {
+    return Object.fromEntries(redisKeyTypes.map((type) => [type, this.toKey(type)]));
   }
 
   forQueue(name: string, prefix = splitLast(this.qualifiedName)[0]): Backend {

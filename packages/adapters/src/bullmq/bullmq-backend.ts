@@ -3,6 +3,8 @@ import { checkOf, declareCall, isOptions } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import type { BackendFactory, IQueueBackend, WorkerOptions } from "bullmq";
 import { Backend } from "./backend.js";
+import { BackendQueries } from "./backend-queries.js";
+import { type ListIds, noteQueue } from "./known-queues.js";
 import { DEFAULT_PREFIX } from "./queue-keys.js";
 import { batcherOf } from "./store/batcher.js";
 
@@ -43,12 +45,15 @@ export function bullmqBackend(
   checkBackend({ client, options });
   const store = batcherOf(client);
   const ttlMs = options?.ttlMs ?? undefined;
+  const listIds: ListIds = async (qualifiedName, type) =>
+    (await new BackendQueries(store, qualifiedName).getRanges([type], 0, -1, true)).flat();
   return (
     name,
     given: Partial<WorkerOptions>,
     { withBlockingConnection: isWorker = false } = {},
   ) => {
     const qualifiedName = `${given.prefix ?? DEFAULT_PREFIX}:${name}`;
+    noteQueue(qualifiedName, listIds);
     return new Backend({ store, qualifiedName, options: given, isWorker, ttlMs });
   };
 }
