@@ -91,7 +91,7 @@ export { LazySession, notSent } from "./api/sessions/lazy-session.js";
 export { PrimaryClient } from "./api/sessions/primary-client.js";
 export { probe } from "./api/sessions/probe.js";
 export { SingleReader, type StreamOwner } from "./api/single-reader.js";
-export { systemClock } from "./api/system-clock.js";
+export { setQuietTimer, systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
 export { restacked, traced, tracedError, tracedFailure, withCaller } from "./api/traced.js";
 export { neverBegan, WATCH_CHECKS } from "./api/watch-types.js";

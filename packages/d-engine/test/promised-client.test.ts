@@ -104,6 +104,7 @@ const uses: Record<string, [use: (client: Client) => Promise<unknown>, expected:
     2,
   ],
   rateLimitStore: [async (c) => (await api.rateLimitStore(c).increment("a")).totalHits, 1],
+  redisClass: [async (c) => await new (api.redisClass(c))().incr("a"), 1],
   Redlock: [(c) => new api.Redlock([c]).using(["a"], 10_000, () => 7), 7],
   runCoordinator: [(c) => api.runCoordinator(c).shouldRun("a", 1_000), true],
   sessionStore: [

@@ -148,6 +148,7 @@ you install the library yourself. The guides are [BullMQ](../bullmq.md) and [Ada
     imports: [],
     first: [
       adapter("BullMQ", "bullmqBackend inspectQueue QueueInspector"),
+      adapter("ioredis API", "redisClass"),
       adapter("NestJS", "EngineModule ENGINE ENGINE_CLIENT"),
       adapter("Fastify", "enginePlugin"),
       adapter("express-session", "sessionStore"),

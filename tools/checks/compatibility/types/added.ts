@@ -14,6 +14,7 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "ImportResult",
     "importKeys",
   ],
+  "d-engine/adapters/ioredis": ["RedisClass", "RedisClassOptions", "redisClass"],
   "d-engine/adapters/nestjs-throttler": [
     "ThrottlerHits",
     "ThrottlerStorage",
