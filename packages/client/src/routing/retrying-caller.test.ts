@@ -66,3 +66,26 @@ it.each([
   await clock.advance(given.timeoutMs);
   expect(await ended).toMatchObject({ code: "CONNECTION_TIMEOUT", outcome: "rejected" });
 });
+
+it.each([
+  { addresses: ["a:1", "b:1"], ends: { revision: 7 } },
+  { addresses: ["a:1"], ends: { code: "NODE_REMOVED" } },
+])("takes a write from a removed member to another, if any ($addresses)", async (given) => {
+  const clock = new VirtualClock();
+  const call = async (address: string) =>
+    address === "a:1"
+      ? { kind: "failed", failure: { kind: "refused", code: "NODE_REMOVED", message: "removed" } }
+      : { kind: "answered", result: { revision: 7 } };
+  const caller = new RetryingCaller({
+    transport: { call } as unknown as ClientTransport,
+    cache: new LeaderCache(given.addresses, 0),
+    clock,
+    random: { next: () => 0 },
+    timeoutMs: 5_000,
+    callsInFlightMax: 10,
+  });
+  const request = { kind: "write", command: new Uint8Array(1) } as const;
+  const ended = caller.run({ kind: "write", route: "leader", request }).catch((error) => error);
+  await clock.advance(1_000);
+  expect(await ended).toMatchObject(given.ends);
+});
