@@ -86,10 +86,11 @@ it("reports a gap while an older node leads, and again once it has gone", async 
   expect(await next(events)).toEqual(message(2));
 });
 
-it("ends a subscription with the error that has stopped the engine", async () => {
+it("keeps a subscription when another node fails for good", async () => {
   const { route, loseLinks, faulty } = await start();
   const events = await faulty.subscribe();
-  route.handle = fail("DATA_DIR_LOST");
+  let failures = 3;
+  route.handle = (_action, send) => (failures-- > 0 ? fail("DATA_CORRUPTION")() : send());
   loseLinks();
-  await expect(events.next()).rejects.toMatchObject({ code: "DATA_DIR_LOST" });
+  expect(await next(events)).toEqual(missed);
 });

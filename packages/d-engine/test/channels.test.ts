@@ -1,9 +1,12 @@
+import { renameSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "@d-engine/client";
 import { channel, type Subscription } from "@d-engine/coordination";
 import { listen } from "@d-engine/coordination/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine } from "../src/embedded-engine.js";
 import { HostElection } from "../src/shared/host-election.js";
+import { SharedEngine } from "../src/shared/shared-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 import { engineKinds } from "./engine-kinds.js";
 import { threeEngines } from "./three-engines.js";
@@ -163,6 +166,14 @@ describe("a channel", () => {
     expect(await take(events)).toEqual([missed]);
     expect(await news.publish(2)).toBe(1);
     expect(await take(events)).toEqual([message(2)]);
+  });
+
+  it.each([EmbeddedEngine, SharedEngine])("ends with the failure of its $name", async (kind) => {
+    const root = temporaryDirectory();
+    await using engine = await kind.start(join(root, "data"));
+    const events = await channel(engine.client(), "news").subscribe();
+    renameSync(join(root, "data"), join(root, "moved"));
+    await expect(events.next()).rejects.toMatchObject({ code: "DATA_DIR_LOST" });
   });
 
   it("reports a change of leader as a gap on every member", async () => {

@@ -13,7 +13,7 @@ import {
   sleep,
   type Timer,
 } from "@d-engine/core";
-import { isPassing } from "../internal/passing-errors.js";
+import { isAccessError, isPassing } from "../internal/passing-errors.js";
 import { spread } from "../internal/retry-backoff.js";
 import { deniedError } from "./denied-error.js";
 import { SeenMessages } from "./seen-messages.js";
@@ -232,23 +232,27 @@ export class Subscriber {
     this.#interrupt?.abort();
   }
 
-  /** Gives up the link, because the state of its requests is unknown. */
+  /**
+   * Gives up the link, because the state of its requests is unknown. An error may be that of another node,
+   * so a subscription that has begun ends only with this process's engine, or with the user's access.
+   */
   #failed(error: unknown): void {
     const hadLink = this.#link !== undefined;
     this.#lose();
     this.#failures += 1;
-    // An older node has taken over. Opening a link will say so.
+    // An older node may have taken over. Opening a link will say so.
     if (hadLink && isEngineError(error, "INVALID_REQUEST") && this.#failures < 3) return;
-    const { scope } = this.#port;
-    const isTransient = isPassing(error);
+    const { scope, client } = this.#port;
+    const failure = (scope?.leaseOwner ?? client).engineFailure;
+    const isClosed = isEngineError(error, "CLOSED") && scope?.stopReason !== undefined;
+    const isFinal =
+      failure !== undefined || isClosed || isAccessError(error) || !isEngineError(error);
     const isOutdated = isEngineError(error, "VERSION_MISMATCH");
     const isStarting = scope?.clusterState?.() === "starting";
     for (const entry of [...this.#entries.values()]) {
       const { hasBegun, member } = entry;
-      const stays = hasBegun
-        ? isTransient || isOutdated
-        : isTransient && (isStarting || member.hasTimeout);
-      if (!stays) this.#end(entry, error);
+      const waits = hasBegun || (isPassing(error) && (isStarting || member.hasTimeout));
+      if (isFinal || !waits) this.#end(entry, failure ?? error);
       // The gap lasts until the older process has gone, which may take long.
       else if (isOutdated && !this.#hasWarned) member.onMissed();
     }

@@ -47,6 +47,11 @@ export class SharedClient extends PrimaryClient {
     };
   }
 
+  /** @internal */
+  override get engineFailure(): EngineError | undefined {
+    return this.#engine.failure;
+  }
+
   /**
    * Bypasses the shared session and its queue. The sender retries the command itself, and a lease
    * renewal must not wait behind a burst of writes.

@@ -58,6 +58,7 @@ const checkCompact = declareOptions<CallOptions>("compact", CALL_CHECKS);
 const checkLeases = declareOptions<ReadOptions>("leases", READ_CHECKS);
 
 interface FailingEngine {
+  readonly reason?: EngineError | undefined;
   /** Calls `listener` if the engine fails. Returns a function that unsubscribes. */
   onFailure(listener: (reason: EngineError) => void): () => void;
 }
@@ -131,6 +132,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   /** The scope of the engine that this client belongs to, if it is in this process. @internal */
   get recipeScope(): RecipeScope | undefined {
     return this.#scope;
+  }
+
+  /** The error that has stopped this client's engine for good, if it has failed. @internal */
+  get engineFailure(): EngineError | undefined {
+    return this.#engine?.reason;
   }
 
   /** Equal for all clients of one engine. A remote client has its own. @internal */
