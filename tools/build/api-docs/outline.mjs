@@ -106,6 +106,7 @@ first argument, and works on one machine and in a cluster. The guides are [Recor
       section("Locks", "withLock tryLock acquireLock Lock Held semaphore Semaphore"),
       section("Run work in one process", "runAsLeader Leadership once onlyOne"),
       section("Counters and live maps", "counter Counter map LiveMap"),
+      section("Channels", "channel Channel"),
     ],
     last: [
       section("Inspect and repair", "listLocks breakLock listSchedules runScheduleNow"),
