@@ -1,16 +1,25 @@
+import crypto from "node:crypto";
+import { syncBuiltinESMExports } from "node:module";
 import fc from "fast-check";
-import { expect, it, vi } from "vitest";
+import { beforeAll, expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { recordChoice } from "./catalog/line-records.js";
 import { BackupKey, secretsText } from "./format/backup-key.js";
 import { BackedUpStore } from "./testing/backed-up-store.js";
 
-// Each restore derives its keys anew, and the real scrypt takes a tenth of a second.
-vi.mock("node:crypto", async (original) => {
-  const crypto = await original();
-  const scrypt = (secret, salt, bytes, _cost, done) =>
-    done(null, Buffer.from(crypto.hkdfSync("sha256", secret, salt, "", bytes)));
-  return { ...crypto, scrypt };
+// Each restore derives its keys again, and the real scrypt takes a tenth of a second. `vi.mock` would
+// not reach the compiled modules, which Node.js loads itself.
+beforeAll(() => {
+  const scrypt = vi
+    .spyOn(crypto, "scrypt")
+    .mockImplementation((secret, salt, bytes, _cost, done) =>
+      done(null, Buffer.from(crypto.hkdfSync("sha256", secret, salt, "", bytes))),
+    );
+  syncBuiltinESMExports();
+  return () => {
+    scrypt.mockRestore();
+    syncBuiltinESMExports();
+  };
 });
 
 const hour = 3_600_000;
