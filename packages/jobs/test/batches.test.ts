@@ -55,19 +55,21 @@ it(
   }),
 );
 
-it("replaces a batch whose jobs have timed out, and starts a partial one when it closes", async () => {
-  const { jobs, onError, until } = await testQueue();
-  const options = { size: 2, waitMs: 60_000, onError };
-  await jobs.addMany(numbers(2).map(() => ({ data: "hangs", timeoutMs: 5, attempts: 1 })));
-  const { id } = await jobs.add("next");
-  const worker = jobs.workInBatches(
-    ([job]) => (job!.data === "hangs" ? forever() : undefined),
-    options,
-  );
-  await until(id, "active");
-  await worker.close();
-  expect(await jobs.counts()).toMatchObject({ failed: 2, completed: 1 });
-});
+it(
+  "replaces a batch whose jobs have timed out, and starts a partial one when it closes",
+  withQueue(async ({ jobs }) => {
+    const options = { size: 2, waitMs: 60_000, onError: () => undefined };
+    await jobs.addMany(numbers(2).map(() => ({ data: "hangs", timeoutMs: 5, attempts: 1 })));
+    const { id } = await jobs.add("next");
+    const worker = jobs.workInBatches(
+      ([job]) => (job!.data === "hangs" ? forever() : undefined),
+      options,
+    );
+    for await (const { state } of jobs.follow(id)) if (state === "active") break;
+    await worker.close();
+    expect(await jobs.counts()).toMatchObject({ failed: 2, completed: 1 });
+  }),
+);
 
 it("takes the results of Promise.allSettled", async () => {
   const { jobs, onError } = await testQueue();

@@ -8,44 +8,39 @@ const note = async (tx: Transaction, job: { id: string }, error: unknown) =>
   tx.put(job.id, `${(await tx.getString(job.id)) ?? ""}${(error as Error).message};`);
 
 describe("onFailed", () => {
-  it("commits once with the final failure, whatever has caused it", async () => {
-    const { jobs, client, failures, onError, engine } = await testQueue();
-    jobs.work(
-      (job) => {
-        if (job.id === "hangs") return forever();
-        if (job.id === "writes")
-          return job.onComplete(() => Promise.reject(new Error("in writes")));
-        throw job.id === "permanent" ? new PermanentFailure("never") : new Error("thrown");
-      },
-      { onError, onFailed: note },
-    );
-    const expected = {
-      throws: "thrown;",
-      permanent: "never;",
-      hangs: "the job did not finish in 5 ms;",
-      writes: "in writes;",
-    };
-    for (const [id, text] of Object.entries(expected)) {
-      await jobs.add(null, {
-        id,
-        attempts: 2,
-        backoff: { fixedMs: 0 },
-        ...(id === "hangs" && { timeoutMs: 5 }),
-      });
-      await expect(jobs.result(id)).rejects.toThrow("failed");
-      expect(await client.getString(id)).toBe(text);
-    }
-    await engine.skipTime(0);
-    expect(failures.map(({ isFinal }) => isFinal)).toEqual([
-      false,
-      true,
-      true,
-      false,
-      true,
-      false,
-      true,
-    ]);
-  });
+  it(
+    "commits once with the final failure, whatever has caused it",
+    withQueue(async ({ jobs, client, cluster }) => {
+      const finals: boolean[] = [];
+      jobs.work(
+        (job) => {
+          if (job.id === "hangs") return forever();
+          if (job.id === "writes")
+            return job.onComplete(() => Promise.reject(new Error("in writes")));
+          throw job.id === "permanent" ? new PermanentFailure("never") : new Error("thrown");
+        },
+        { onError: (_error, _job, { isFinal }) => finals.push(isFinal), onFailed: note },
+      );
+      const expected = {
+        throws: "thrown;",
+        permanent: "never;",
+        hangs: "the job did not finish in 5 ms;",
+        writes: "in writes;",
+      };
+      for (const [id, text] of Object.entries(expected)) {
+        await jobs.add(null, {
+          id,
+          attempts: 2,
+          backoff: { fixedMs: 0 },
+          ...(id === "hangs" && { timeoutMs: 5 }),
+        });
+        await expect(jobs.result(id)).rejects.toThrow("failed");
+        expect(await client.getString(id)).toBe(text);
+      }
+      await cluster.advance(100);
+      expect(finals).toEqual([false, true, true, false, true, false, true]);
+    }),
+  );
 
   it(
     "commits once after a crash, in one of the workers that are left",

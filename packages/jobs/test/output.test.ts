@@ -259,16 +259,17 @@ describe("the output of a job", () => {
     expect(await jobs.get(ids[1]!.id)).toBeUndefined();
   });
 
-  it("keeps the last values of a job that times out", async () => {
-    const { lines } = await run(
-      (job) => {
+  it(
+    "keeps the last values of a job that times out",
+    withQueue(async (bed) => {
+      const { id } = await bed.jobs.add(null, { attempts: 1, timeoutMs: 1 });
+      bed.work((job) => {
         job.signal.addEventListener("abort", () => job.emit("aborted"));
         return forever();
-      },
-      { job: { attempts: 1, timeoutMs: 1 } },
-    );
-    expect(lines).toEqual([":aborted"]);
-  });
+      });
+      expect(linesOf(await eventsOf(bed.jobs, id))).toEqual([":aborted"]);
+    }),
+  );
 });
 
 describe("the limits of output", () => {
