@@ -143,7 +143,9 @@ export class Fixture {
     await vi.waitUntil(() => this.configs.every(isConverted), { timeout: 20_000 });
   }
 
+  /** Closes the followers first. The leader would wait a second for one of them to take over. */
   async close(): Promise<void> {
+    await Promise.all(this.engines.filter((one) => !one.isLeader).map((one) => one.close()));
     await Promise.all(this.engines.map((engine) => engine.close()));
   }
 
