@@ -8,3 +8,8 @@ const divisor = process.env.BEFORE_RELEASE ? 1 : process.env.THOROUGH ? 3 : 5;
 export function repeats(all: number): number {
   return Math.ceil(all / divisor);
 }
+
+/** Like `repeats`, for rounds that take seconds each. Only a run before a release has more than a sixth. */
+export function slowRepeats(all: number): number {
+  return process.env.BEFORE_RELEASE ? all : Math.ceil(all / 6);
+}

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
+import { slowRepeats } from "../../../tools/checks/thorough.js";
 import { isEngineError } from "../../core/src/index.js";
 import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
 import { type Job, queue } from "../src/index.js";
@@ -160,7 +160,7 @@ it("loses no job, completes none twice, and keeps limits and order under faults"
 }, async () => {
   let workerFaults = 0;
   await simulateSeeds(
-    { from: 1, to: repeats(10), faults: CLUSTER_FAULTS, electionTimeoutMs: 200 },
+    { from: 1, to: slowRepeats(10), faults: CLUSTER_FAULTS, electionTimeoutMs: 200 },
     async (cluster) => {
       const scenario = new Scenario(cluster);
       for (let isSet = false; !isSet; ) {

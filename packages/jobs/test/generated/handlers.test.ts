@@ -1,13 +1,13 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { seed as firstSeed } from "../../../../tools/checks/seed.js";
-import { repeats } from "../../../../tools/checks/thorough.js";
+import { slowRepeats } from "../../../../tools/checks/thorough.js";
 import { simulate } from "../../../testing/src/index.js";
 import { CLUSTER_FAULTS, numbers } from "../queue-bed.js";
 import { Trial } from "./trial.js";
 
 /** The simulator's checks scan all keys, so many small trials are faster than a few large ones. */
 const handlersPerSeed = 4;
-const handlers = Number(process.env.HANDLERS ?? repeats(600));
+const handlers = Number(process.env.HANDLERS ?? slowRepeats(600));
 
 const seeds = numbers(Math.ceil(handlers / handlersPerSeed)).map((at) => firstSeed + at);
 

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { withLock } from "@d-engine/coordination";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { seed as firstSeed } from "../../../../tools/checks/seed.js";
-import { repeats } from "../../../../tools/checks/thorough.js";
+import { slowRepeats } from "../../../../tools/checks/thorough.js";
 import { Prng } from "../../../simulator/src/index.js";
 import { type SimulatedCluster, simulate } from "../../../testing/src/index.js";
 import { type Queue, queue } from "../../src/index.js";
@@ -13,7 +13,7 @@ import { audit, drawOrder, type LedgerEntry, type Order } from "./ledger.js";
 import { limiter, runSaga } from "./saga.mjs";
 
 const ordersPerSeed = 4;
-const orders = Number(process.env.SAGAS ?? repeats(200));
+const orders = Number(process.env.SAGAS ?? slowRepeats(200));
 const seeds = numbers(Math.ceil(orders / ordersPerSeed)).map((at) => firstSeed + at);
 const faultsMs = 8_000;
 
