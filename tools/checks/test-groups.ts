@@ -35,15 +35,16 @@ export const GROUPS = {
     "packages/core/test/membership/joint-crashes.test.ts",
     "packages/node/src/driver/checkpoints/random-writes.test.ts",
     "packages/d-engine/src/{transact-simulation,blocking-writes}.test.ts",
-    "packages/jobs/test/{faults,feature-faults,generated/handlers,generated/output}.test.ts",
+    "packages/jobs/test/{faults,feature-faults}.test.ts",
+    "packages/jobs/test/generated/{handlers,output,sagas}.test.ts",
     "packages/etcd/src/{snapshot/etcd-file,import/damaged-file}.test.ts",
-    "packages/backup/src/operator-model.test.ts",
+    "packages/backup/src/{backup,operator}-model.test.ts",
     "packages/kv/{test/damage-model,src/room/store-memory}.test.ts",
     "packages/testing/src/simulate.test.ts",
     "tools/faults/chaos/{directories,disks,pods,ownership,leaks,scenarios,jobs}/*.test.ts",
     "tools/faults/{chaos,chaos/failover}/{chaos,failover}.test.ts",
     "tools/checks/compatibility/stored-data/interrupted-conversion.test.ts",
-    "tools/faults/applications/{applications,takeover}.test.ts",
+    "tools/faults/applications/{applications,cluster,takeover}.test.ts",
     "tools/faults/fuzz/**/*.test.ts",
     "tools/faults/{crash-test/crash-test,model/model}.test.ts",
     "bench/{bench,scale/scale}.test.ts",
@@ -52,7 +53,7 @@ export const GROUPS = {
 
 /** The files of `processes` that `npm test` runs too: the product that the README shows. */
 export const PRODUCT_TESTS = [
-  "packages/d-engine/test/shared-*.test.ts",
+  "packages/d-engine/test/shared-!(settings).test.ts",
   "packages/d-engine/test/{takeover-locks,clean-stop,jobs-kills,schedules}.test.ts",
   "packages/d-engine/test/{continuous-backup,restored-store}.test.ts",
   "tools/checks/compatibility/stored-data/stored-data.test.ts",
