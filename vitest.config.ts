@@ -86,6 +86,8 @@ export default defineConfig(({ mode }) => {
             ...ignored,
             ...groups.slice(at + 1).flatMap(([, later]) => later),
             ...(slowBuilds?.leftOut ?? []),
+            // `.ci/run` sets this if `npm test` has just passed them.
+            ...(process.env.WITHOUT_PRODUCT_TESTS ? PRODUCT_TESTS : []),
           ],
           sequence: { groupOrder: at },
         },
