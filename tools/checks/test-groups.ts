@@ -22,6 +22,7 @@ export const GROUPS = {
     "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/types/types.test.ts",
     "tools/build/one-package/footprint.test.ts",
+    "packages/adapters/{src/rate-limiter-flexible/*,test/socket-io}.test.ts",
     "packages/etcd/test/*like-etcd.test.ts",
     "packages/d-engine/test/{*-page,queue-pages,prometheus,s3-backups}.test.ts",
     "examples/!(three-nodes).test.ts",

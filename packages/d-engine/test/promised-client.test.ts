@@ -96,6 +96,17 @@ const uses: Record<string, [use: (client: Client) => Promise<unknown>, expected:
     },
     "1",
   ],
+  createAdapter: [
+    async (c) => {
+      let failure: unknown;
+      const adapterOf = api.createAdapter(c, { onError: (error) => (failure = error) });
+      const adapter = adapterOf({ name: "/", server: { opts: {} } });
+      await adapter.init();
+      await adapter.close();
+      return await orThrow(failure);
+    },
+    undefined,
+  ],
   inspectQueue: [(c) => api.inspectQueue(c, "a").inspect("1"), undefined],
   keyvStore: [(c) => api.keyvStore(c).set("a", "b"), true],
   rateLimiter: [

@@ -156,6 +156,7 @@ you install the library yourself. The guides are [BullMQ](../bullmq.md) and [Ada
       adapter("express-rate-limit", "rateLimitStore"),
       adapter("NestJS throttler", "throttlerStorage"),
       adapter("rate-limiter-flexible", "rateLimiter"),
+      adapter("Socket.IO", "createAdapter"),
       adapter("Keyv", "keyvStore"),
       adapter("unstorage", "unstorageDriver"),
       adapter("node-cron", "runCoordinator"),

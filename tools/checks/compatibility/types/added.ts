@@ -22,6 +22,7 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "throttlerStorage",
   ],
   "d-engine/adapters/rate-limiter-flexible": ["RateLimiterOptions", "rateLimiter"],
+  "d-engine/adapters/socket.io": ["createAdapter", "SocketAdapterOptions"],
   "d-engine/coordination": [
     "Channel",
     "channel",

@@ -1,0 +1,2 @@
+/** Re-exports `@d-engine/adapters/socket.io` from the main package. */
+export * from "@d-engine/adapters/socket.io";
