@@ -49,7 +49,7 @@ export class Staging {
         { kind: "put", key: dead, value: "" },
       ];
       // If this fails, the guard becomes due.
-      await this.#commit([{ key: bytesOf(key), exists: true }], steps).catch(() => undefined);
+      await this.#commit([{ key: bytesOf(key), value: "" }], steps).catch(() => undefined);
     }
   }
 
@@ -76,7 +76,8 @@ export class Staging {
       key: keyspace.layout.garbageKey(keyspace.nowMs + claimWithinMs, id),
       value: "",
     };
-    const isGuarded = { key: bytesOf(garbage.key), exists: true };
+    // If the collection expires at the same date, the commit gives this key a value.
+    const isGuarded = { key: bytesOf(garbage.key), value: "" };
     const copy = keyspace.create(original.type, { id, size: original.size, garbage });
     copy.mark = original.mark;
     this.#guards.push({ id, key: garbage.key });
