@@ -41,7 +41,7 @@ export class Pipeline {
     for (const [name, ...args] of Array.isArray(commands) ? commands : []) {
       const method: unknown = Reflect.get(this, name);
       if (typeof method === "function") method.apply(this, args);
-      else this[SUBMIT](requestOf(String(name).toLowerCase(), args));
+      else this[SUBMIT](requestOf(String(name), args));
     }
   }
 

@@ -1,10 +1,10 @@
 import { EventEmitter } from "node:events";
-import { internalsOf } from "@d-engine/coordination/internal";
 import { isEngineError, realTime } from "@d-engine/core";
 import { warn } from "../warn.js";
 import { textOf } from "./binary.js";
 import { callUser, withCallback } from "./call-user.js";
 import { Connection } from "./connection.js";
+import { onClosed } from "./on-closed.js";
 import { type Options, optionsOf } from "./options.js";
 import { outcomesOf, Pipeline } from "./pipeline.js";
 import { type Reply, ReplyError } from "./reply.js";
@@ -86,7 +86,7 @@ export class RedisClient extends EventEmitter {
       this.#source.whenOpen(
         ({ client }) =>
           later(() => {
-            attempt.unlisten = internalsOf(client).onClose?.(() => this.#end());
+            attempt.unlisten = onClosed(client, () => this.#end());
             resolve();
             this.#announce("connect", "ready");
           }),
@@ -146,7 +146,8 @@ export class RedisClient extends EventEmitter {
     if (this.status === "wait" && this.#endedBy === undefined) this.#connectQuietly();
     const overflow = this.#connection.overflow();
     const keyPrefix = argumentOf(this.options.keyPrefix);
-    return requests.map(({ name, args }) => {
+    return requests.map(({ name: given, args }) => {
+      const name = this.#scripts.has(given) ? given : given.toLowerCase();
       // A shutdown often calls `quit` after the engine has closed.
       if (this.#endedBy)
         return name === "quit" ? Promise.resolve("OK") : Promise.reject(this.#endedBy());

@@ -9,6 +9,7 @@ export type Callback = (error: unknown, result?: unknown) => void;
 
 /** One call of a command method. */
 export interface Request {
+  /** As in ioredis, objects are converted only for a name in lower case. */
   readonly name: string;
   readonly args: readonly Binary[];
   readonly wantsBuffers: boolean;
@@ -60,7 +61,7 @@ export function addCommand(target: Commander, name: string): void {
     const method = wantsBuffers ? `${name}Buffer` : name;
     if (Object.hasOwn(target, method)) continue;
     const value = function (this: Commander, ...args: unknown[]): unknown {
-      const command = name === "call" ? String(args.shift()).toLowerCase() : name;
+      const command = name === "call" ? String(args.shift()) : name;
       return this[SUBMIT](requestOf(command, args, wantsBuffers));
     };
     Object.defineProperty(target, method, { value, writable: true, configurable: true });

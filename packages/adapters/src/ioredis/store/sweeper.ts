@@ -1,10 +1,11 @@
 import type { EngineClient, TxnStep } from "@d-engine/client";
 import { AbstractKvClient, setQuietTimer, txnParts } from "@d-engine/client/internal";
-import { internalsOf, isPassing, programDateMsOf } from "@d-engine/coordination/internal";
+import { isPassing, programDateMsOf } from "@d-engine/coordination/internal";
 import { isEngineError, type Timer } from "@d-engine/core";
 import { removeSpan } from "../../remove-all.js";
 import { warn } from "../../warn.js";
 import { bytesOf } from "../binary.js";
+import { onClosed } from "../on-closed.js";
 import { type Layout, selectionOf, under } from "./layout.js";
 import { Snapshot, type StoredRow } from "./snapshot.js";
 
@@ -21,6 +22,7 @@ const records = { smallMax: 256, perPart: 5_000 };
 export class Sweeper {
   readonly #client: EngineClient;
   readonly #layout: Layout;
+  readonly #unlisten: () => void;
   #timer: Timer | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #state: "idle" | "sweeping" | "closed" = "idle";
@@ -29,7 +31,7 @@ export class Sweeper {
   constructor(client: EngineClient, layout: Layout) {
     this.#client = client;
     this.#layout = layout;
-    internalsOf(client).onClose?.(() => this.#close());
+    this.#unlisten = onClosed(client, () => this.#close());
     this.expect(0);
   }
 
@@ -110,6 +112,7 @@ export class Sweeper {
 
   #close(): void {
     this.#state = "closed";
+    this.#unlisten();
     this.#timer?.cancel();
   }
 
