@@ -50,7 +50,7 @@ const specifierOf = ({ name }) => name.replace(/^@/, "");
 const isOn = ({ specifier }, module) => specifierOf(module).split("/", 2).join("/") === specifier;
 
 /** @param {string} title */
-const anchorOf = (title) => title.toLowerCase().replaceAll(" ", "-");
+const anchorOf = (title) => title.toLowerCase().replaceAll(" ", "-").replaceAll(".", "");
 
 /** Returns a module's exports by name, without deprecated ones. @param {Declaration} module */
 function exportsOf({ children = [] }) {
