@@ -94,6 +94,7 @@ export function readEntryPoints(): Set<string> {
   const scripts = Object.values(readPackageJson("package.json").scripts ?? {}).join(" ");
   for (const [path] of scripts.matchAll(/[\w./-]+\.m?js\b/g)) found.add(asSource(path));
   for (const path of listPaths("examples")) found.add(path); // started by hand
+  for (const path of listPaths("tools/checks/interop/medusa/shop")) found.add(path); // loaded by Medusa
   for (const path of listPaths("tools")) if (/-main\.(?:ts|mjs)$/.test(path)) found.add(path); // spawned
   // Programs that tests start, as users would.
   for (const path of listPaths("packages")) if (/\/test\/[\w-]+\.mjs$/.test(path)) found.add(path);

@@ -1,0 +1,2 @@
+exports.default = async () => console.log("CHECK tick");
+exports.config = { name: "tick", schedule: "* * * * * *" };

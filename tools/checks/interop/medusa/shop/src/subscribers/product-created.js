@@ -1,0 +1,2 @@
+exports.default = async ({ event }) => console.log(`CHECK created ${event.data.id}`);
+exports.config = { event: "product.created" };
