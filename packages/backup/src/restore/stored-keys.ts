@@ -1,11 +1,7 @@
-import type { SnapshotMeta } from "@d-engine/codec";
-import { EngineError, invariant, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
+import { EngineError, invariant } from "@d-engine/core";
 import { type KvRecord, type KvView, prefixRange, recordValue, visibleLease } from "@d-engine/kv";
-import { ExportRestoration } from "@d-engine/kv/internal";
-import { Spiller } from "@d-engine/node/internal";
 import { openScratchPages } from "@d-engine/storage/internal";
-import { readSnapshot } from "../format/read-snapshot.js";
+import { loadForExport } from "../format/load-for-export.js";
 
 export interface StoredKey {
   /** One character per byte. */
@@ -21,8 +17,6 @@ export interface StoredKey {
 /** A page that `withPrefix` reads ends at the first of these limits. */
 const pageKeysMax = 256;
 const pageBytesMax = 64 * 1024;
-/** The records of a larger piece outlive V8's young generation. */
-const pieceBytesMax = 16 * 1024;
 
 /**
  * The keys of a snapshot with their end times, in temporary files. They cannot be read straight
@@ -54,7 +48,7 @@ export class StoredKeys implements AsyncDisposable {
   ): Promise<StoredKeys> {
     const scratch = await openScratchPages(options.directory);
     try {
-      const { view, meta } = await loadView(pieces, scratch.store, options.prefix);
+      const { view, meta } = await loadForExport(pieces, scratch.store, options.prefix);
       return new StoredKeys(view, meta.createdAtMs || options.nowMs, () => scratch.close());
     } catch (error) {
       await scratch.close();
@@ -104,24 +98,4 @@ export class StoredKeys implements AsyncDisposable {
     if (lease.wallClock) return lease.deadlineMs;
     return Math.ceil(this.atMs + Math.max(0, lease.deadlineMs - leases.clock.nowMs));
   }
-}
-
-async function loadView(pieces: AsyncIterable<Uint8Array>, scratch: PageStore, prefix: string) {
-  const restoration = new ExportRestoration(scratch, prefix);
-  const spiller = new Spiller(scratch, { needs: () => true }, true);
-  let meta: SnapshotMeta | undefined;
-  for await (const part of readSnapshot(cut(pieces))) {
-    meta = part.meta;
-    for (const record of part.records)
-      if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
-    if (spiller.isDue(restoration.changedPages)) await spiller.spill(restoration.changedPages);
-  }
-  if (meta === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
-  return { view: restoration.finish(meta.lastIncluded.index), meta };
-}
-
-async function* cut(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of pieces)
-    for (let at = 0; at < piece.length; at += pieceBytesMax)
-      yield piece.subarray(at, at + pieceBytesMax);
 }
