@@ -40,23 +40,25 @@ const shared = {
   maxConcurrency: 3,
 } as const;
 
+/** With every core busy, V8's background threads only take time from the other workers. */
+const execArgv = [
+  "--max-semi-space-size=64",
+  "--single-threaded-gc",
+  "--max-inlined-bytecode-size-cumulative=200",
+];
+
 const settings = {
   unit: {
     setupFiles,
     // The default is one less than the CPU count, which wastes half of a two-core machine.
     maxWorkers: "100%",
     maxConcurrency: 5,
-    // With every core busy, V8's background threads only take time from the other workers.
-    execArgv: [
-      "--max-semi-space-size=64",
-      "--single-threaded-gc",
-      "--max-inlined-bytecode-size-cumulative=200",
-    ],
+    execArgv,
   },
   processes: {},
   interop: {},
   // Some of these measure memory, or need a process in which no earlier file has opened a port.
-  long: { isolate: true, maxWorkers: 2, maxConcurrency: 2, testTimeout: 300_000 },
+  long: { isolate: true, maxWorkers: 2, maxConcurrency: 2, testTimeout: 300_000, execArgv },
 };
 
 const groups = Object.entries({ unit: ["**/*.test.ts"], ...GROUPS });

@@ -9,7 +9,7 @@ export function repeats(all: number): number {
   return Math.ceil(all / divisor);
 }
 
-/** Like `repeats`, for rounds that take seconds each. Only a run before a release has more than a sixth. */
+/** Like `repeats`, for tests that take a minute or more in full. Only a run before a release has more than a sixth. */
 export function slowRepeats(all: number): number {
   return process.env.BEFORE_RELEASE ? all : Math.ceil(all / 6);
 }

@@ -2,7 +2,7 @@ import { Prng } from "@d-engine/simulator/internal";
 import { describe, expect, it } from "vitest";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
 import { seed } from "../../checks/seed.js";
-import { repeats } from "../../checks/thorough.js";
+import { slowRepeats } from "../../checks/thorough.js";
 import type { Ambush, Fault, Plan, Program } from "./plan.js";
 import { runPlan } from "./run.js";
 import { EMPTY_PLAN, LIB } from "./stage.js";
@@ -21,7 +21,7 @@ async function atEachCall(
   ambush: Omit<Ambush, "afterCalls">,
 ): Promise<void> {
   const action = { kind: ending, target: 0, durationMs: 3_000 };
-  const step = Math.floor(callsMax / repeats(callsMax));
+  const step = Math.floor(callsMax / slowRepeats(callsMax));
   for (let afterCalls = 1 + (seed % step); afterCalls <= callsMax; afterCalls += step) {
     const plan: Plan = {
       ...EMPTY_PLAN,
@@ -53,7 +53,7 @@ it.each([
   { hasFlock: false, sharesNetwork: false, holdsSockets: false },
   { hasFlock: false, platform: "darwin" },
 ] as const)("processes that start together elect one host on a machine with %j", async (traits) => {
-  for (let round = 0; round < repeats(90); round++) {
+  for (let round = 0; round < slowRepeats(90); round++) {
     const random = new Prng(seed + round);
     const startsMs = Array.from({ length: round === 0 ? 16 : 4 }, () => random.uniform(0, 2));
     const plan: Plan = {
