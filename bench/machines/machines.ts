@@ -45,7 +45,7 @@ export async function machines(args: readonly string[]): Promise<number> {
   chmodSync(workspace.path, 0o755);
   const machine = new MachineWatch();
   const rates = new Map(subjects.map((subject) => [subject, loads.map((): number[] => [])]));
-  // The subjects take turns, and start anew each time, because an idle DBOS keeps polling.
+  // The subjects take turns, and restart for each one, because an idle DBOS keeps polling.
   for (let turn = 0; turn < settings.repetitions; turn++) {
     for (const subject of turn % 2 === 0 ? subjects : [...subjects].reverse()) {
       const measured = await measure(subject, workspace.path, settings);

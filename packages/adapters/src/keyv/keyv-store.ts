@@ -158,7 +158,7 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
       await write;
       return true;
     } catch (error) {
-      // Keyv does not pass the error to its caller, who would go on reading the old value.
+      // Keyv does not pass the error to its caller, who would keep reading the old value.
       // After a later `set`, the delete would remove that call's value instead.
       if (refusesValue(error) && this.#latestSets.get(key) === write) await this.#forget(key);
       throw error;

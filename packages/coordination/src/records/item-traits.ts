@@ -4,7 +4,7 @@
  * `name` through an edit, but `role` also through a replacement.
  */
 
-/** What a field says about its item. The kinds that identify an item come first, surest first. */
+/** The meanings that a field can have. Those that identify an item come first, surest first. */
 export type FieldKind = "id" | "name" | "title" | "reference" | "category" | "other";
 
 /** A value inside an item, at any depth, that is not an object. */

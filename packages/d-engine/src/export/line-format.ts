@@ -76,7 +76,7 @@ function field(name: string, bytes: Buffer): string {
   return `"${name}":${JSON.stringify(bytes.toString()).replace(fragile, escaped)}`;
 }
 
-/** What is wrong with a line, and the fix. It completes "line 7 …", and never quotes a value. */
+/** A mistake in a line, and its fix. The text completes "line 7 …", and never quotes a value. */
 export class LineProblem extends Error {}
 
 type Fields = Readonly<Record<string, unknown>>;

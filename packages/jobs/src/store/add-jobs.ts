@@ -66,7 +66,7 @@ export async function addJobs(
   return results;
 }
 
-/** What this machine's copy says about a queue's capacity. Each change reads it once. */
+/** A queue's capacity according to this machine's copy. Each change reads it once. */
 const localViews = new WeakMap<QueueChange, ReturnType<typeof readLocalView>>();
 
 async function readLocalView({ store: { client, keys } }: QueueChange) {

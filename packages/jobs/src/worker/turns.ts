@@ -70,7 +70,7 @@ export class Turns {
     return Math.max(0, ending - excess);
   }
 
-  /** Call when an exchange is over. One that has failed has woken nobody. */
+  /** Call when an exchange is over. A failed exchange has woken no other worker. */
   onExchanged(): void {
     if (this.#isWaiting) this.#courtesy ??= this.#setup.clock.setTimer(courtesyMs, this.#resume);
   }

@@ -91,7 +91,7 @@ export class RelayedWatch implements LocalWatch {
       if (isBehind) this.#openRemote();
       else this.#openLocal(this.#takenRevision + 1);
     } catch (error) {
-      // The old source goes on. For example, a node that has installed a snapshot lacks the history.
+      // Keep the old source. For example, a node that has installed a snapshot lacks the history.
       if (!isEngineError(error)) throw error;
     }
     if (this.#wantsProgress) this.requestProgress();
