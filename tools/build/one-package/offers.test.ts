@@ -14,8 +14,11 @@ describe("the d-engine package", () => {
     const folder = join(main!.name, "src", "adapters");
     const offered = readdirSync(join(ours, folder)).map((name) => basename(name, ".ts"));
     const existing = readdirSync(join(ours, "adapters", "src"), { withFileTypes: true });
-    expect(offered).toEqual(
-      existing.filter((entry) => entry.isDirectory()).map(({ name }) => name),
+    expect(offered.sort()).toEqual(
+      existing
+        .filter((entry) => entry.isDirectory())
+        .map(({ name }) => name)
+        .sort(),
     );
     for (const name of offered) {
       const text = readFileSync(join(ours, folder, `${name}.ts`), "utf8");
