@@ -200,7 +200,9 @@ class Operator {
     const history = [...machine.history, ...keys];
     machine.history = history;
     const revision = await store.backUp();
-    const [name] = [...store.target.files.keys()].filter((one) => /log$|shot$/.test(one)).slice(-1);
+    const [name] = [...store.target.files.keys()]
+      .filter((one) => /(log|shot)(\.enc)?$/.test(one))
+      .slice(-1);
     const line = name!.split("-")[3]!;
     const atMs = store.target.nowMs + store.skewMs;
     this.#points.push({
