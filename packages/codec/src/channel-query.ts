@@ -1,5 +1,6 @@
 import { writeBytes } from "./fields.js";
 import type { KvQuery, KvQueryResult } from "./kv-command.js";
+import { Slab } from "./slab.js";
 import { delimitedSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -32,9 +33,11 @@ export function isChannelQuery(query: KvQuery | ChannelPayload | Uint8Array): bo
   return query instanceof Uint8Array ? query[0] === CHANNEL_TAG : query.kind === "channel";
 }
 
+const payloads = new Slab();
+
 /** Encodes the `Query` or `QueryResult` around `bytes`. */
 export function encodeChannelPayload(bytes: Uint8Array): Uint8Array {
-  const writer = new Writer(new Uint8Array(delimitedSize(bytes.length)));
+  const writer = new Writer(payloads.take(delimitedSize(bytes.length)));
   writeBytes(writer, CHANNEL_TAG, bytes);
   return writer.bytes;
 }

@@ -1,6 +1,7 @@
 /** The messages of `d_engine/kv/v1/channel.proto`, which describes the protocol. */
 import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.js";
 import { Reader } from "./reader.js";
+import { Slab } from "./slab.js";
 import { bytesToUtf8, utf8Size, writeUtf8 } from "./utf8.js";
 import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
@@ -50,6 +51,8 @@ export interface ChannelResponse<Event = LinkEvent> {
 }
 
 const none: readonly never[] = [];
+/** For requests and responses. An event may be kept for long, so it must not retain a chunk. */
+const shortLived = new Slab();
 const noBytes = new Uint8Array(0);
 
 export function encodeChannelRequest(
@@ -62,7 +65,7 @@ export function encodeChannelRequest(
   size += uintFieldSize(sequence) + uintFieldSize(waitMs) + numbersSize(unsubscribe);
   for (const message of messages) size += delimitedSize(messageSize(message));
   for (const one of subscribe) size += delimitedSize(subscriptionSize(one));
-  const writer = new Writer(new Uint8Array(size));
+  const writer = new Writer(shortLived.take(size));
   writer.uint64Field(0x08, action, "ChannelRequest.action");
   writer.uint64Field(0x10, link, "ChannelRequest.link");
   writer.uint64Field(0x18, sequence, "ChannelRequest.sequence");
@@ -128,7 +131,7 @@ export function encodeChannelResponse(
   const { link, reached = none, denied = none, events = none } = response;
   let size = uintFieldSize(link) + numbersSize(reached) + numbersSize(denied);
   for (const event of events) size += event.length;
-  const writer = new Writer(new Uint8Array(size));
+  const writer = new Writer(shortLived.take(size));
   writer.uint64Field(0x08, link, "ChannelResponse.link");
   for (const count of reached) writer.tagged(0x10, count);
   for (const index of denied) writer.tagged(0x18, index);

@@ -171,8 +171,8 @@ export class Subscriber {
     this.#failures = 0;
     link.received += events.length;
     for (const event of events) this.#dispatch(link, event);
-    // In the host, the next events would otherwise arrive faster than a consumer can take them.
-    if (events.length !== 1) await this.#port.yield();
+    // Consumers go first. In the host, events would otherwise arrive faster than they can take them.
+    await this.#port.yield();
   }
 
   /** Sends the pending additions and removals, one request at a time. Never rejects. */

@@ -146,7 +146,8 @@ export class ChannelHub {
     this.#counts.messages += messages.length - denied.length;
     this.#flush(receivers);
     const response = encodeChannelResponse({ link: link.id, reached, denied });
-    link.lastPublish = { sequence, response };
+    // A copy does not retain the chunk that the response is part of.
+    link.lastPublish = { sequence, response: new Uint8Array(response) };
     return response;
   }
 
