@@ -99,6 +99,7 @@ class Operator {
   /** The keys of the stores that have been in a fork. Their copies may or may not take over. */
   readonly #contested = new Set<string>();
   #count = 0;
+  #hasLocked = false;
 
   constructor(given: { backupLagMs: number; backupsKept: number }) {
     this.#first = new BackedUpStore(given);
@@ -139,6 +140,7 @@ class Operator {
       await store.backUp();
     }
     if (kind === "lock") {
+      this.#hasLocked = true;
       store.apply({ kind: "leaseGrant", id: 1, ttlMs: 5_000, session: false });
       store.put("lock", "", 1);
       await store.backUp();
@@ -166,6 +168,13 @@ class Operator {
     const isBehind =
       !machine.hasCrashed && fuller.length > 0 && !fuller.some((tip) => holds(keys, tip));
     const standing = await machine.store.standing({ backupKey: secretsText(this.#secrets) });
+    // A listing cannot show that a store which went back has only a lock more than this disk. A restore
+    // then brings the same keys.
+    const hasGoneBack = (history: History) => history.some((one) => one.startsWith("back"));
+    const isEqual = ({ history }: Tip) =>
+      `${keysIn(history)}` === `${keys}` && hasGoneBack(history);
+    if (standing === "behind" && !machine.hasCrashed && this.#hasLocked && this.#tips.some(isEqual))
+      return;
     // A disk whose backups have expired may be unknown, or may look like one side of a fork.
     if (this.#keepsAll) expect(standing).toBe(isBehind ? "behind" : "fit");
     else if (standing === "behind") expect(isBehind).toBe(true);
@@ -308,6 +317,8 @@ const FOUND = [
   "1 wait deploy copy:471 write start restart",
   "1 lock restore stop deploy write wait start",
   "1 restore stop wait:1 deploy wait start write:85",
+  "24 copy start write copy write:561 write:3 write comeBack undo",
+  "24 copy lock copy write start:341 comeBack",
 ];
 
 function exampleOf(text: string) {

@@ -19,11 +19,15 @@ export interface FoundLine {
   readonly warning?: string | undefined;
 }
 
-/** Returns the line that the node's directory continues, or a new one (rule: backup-succession). */
+/**
+ * Returns the line that the node's directory continues, or a new one (rule: backup-succession).
+ * `differing` names the lines that are known to have other writes than the node.
+ */
 export async function findLine(
   catalog: Catalog,
   node: BackedUpNode,
   shown: string,
+  differing?: ReadonlySet<string>,
 ): Promise<FoundLine> {
   const [opening, authors, place] = [node.opening(), node.authors(), await node.place()];
   const lines = [...catalog.values()]
@@ -36,7 +40,8 @@ export async function findLine(
     const isAhead = recorded.some(
       ({ other, upTo }) => other === line.id && compareProgress(upTo, opening) > 0,
     );
-    ends.set(line, isAhead ? "ahead" : await findEnd(line, node));
+    if (differing?.has(line.id)) ends.set(line, "differs");
+    else ends.set(line, isAhead ? "ahead" : await findEnd(line, node));
   }
   const isInLog = (line: StoredLine) => ends.get(line) === "held";
   // A cluster that is wiped and bootstrapped again has the same id, but other authors.

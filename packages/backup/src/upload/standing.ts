@@ -48,19 +48,25 @@ export async function standingOf(setup: StandingSetup): Promise<Standing> {
   const current = succession.current.filter(({ head }) => compareProgress(head!, NO_PROGRESS) > 0);
   if (current.length === 0) return fit;
   const state = lastWriteOf(node);
-  const own = await ownPart(setup, state);
-  if (own === "fit") return fit;
-  if (own === "unknown") return { kind: "unknown", ahead: current[0]! };
-  const mine = partsOf(own, succession);
-  const orders = current.map((line) =>
-    order(mine, partsOf({ line, held: line.written }, succession)),
-  );
-  const ahead = orders.includes("same") ? undefined : current[orders.indexOf("behind")];
-  if (ahead === undefined) return fit;
-  const isOwnLine = own.line.clusterId === node.clusterId;
-  return isOwnLine && (await hasDiverged(setup, own.line, state.revision))
-    ? fit
-    : { kind: "behind", ahead };
+  // Both sides of a fork may have reached the node's revision, and only their pieces tell them apart.
+  const differing = new Set<string>();
+  for (;;) {
+    const own = await ownPart(setup, state, differing);
+    if (own === "fit") return fit;
+    if (own === "unknown") return { kind: "unknown", ahead: current[0]! };
+    if (differing.has(own.line.id)) return fit;
+    const mine = partsOf(own, succession);
+    const orders = current.map((line) =>
+      order(mine, partsOf({ line, held: line.written }, succession)),
+    );
+    const ahead = orders.includes("same") ? undefined : current[orders.indexOf("behind")];
+    const mayDiffer =
+      own.line.clusterId === node.clusterId &&
+      (ahead !== undefined || isBeyond(own.line.written, state));
+    if (!mayDiffer || !(await hasDiverged(setup, own.line, state.revision)))
+      return ahead === undefined ? fit : { kind: "behind", ahead };
+    differing.add(own.line.id);
+  }
 }
 
 /** Returns the node's state without the transient changes at its end. */
@@ -76,8 +82,9 @@ function lastWriteOf(node: BackedUpNode): Progress {
 async function ownPart(
   { node, catalog, target }: StandingSetup,
   state: Progress,
+  differing: ReadonlySet<string>,
 ): Promise<Part | "fit" | "unknown"> {
-  const { id, birth, links } = await findLine(catalog, node, target.describe(""));
+  const { id, birth, links } = await findLine(catalog, node, target.describe(""), differing);
   const within = (line: StoredLine, end: Progress): Part | "fit" =>
     isBeyond(state, end) ? "fit" : { line, held: state };
   const line = catalog.get(id);
