@@ -1,6 +1,10 @@
-import { create, fromBinary, kvChannel, kvCommand, toBinary } from "@d-engine/proto";
+import { create, fromBinary, kvCommand, toBinary } from "@d-engine/proto";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import {
+  ChannelRequestSchema,
+  ChannelResponseSchema,
+} from "../../proto/src/gen/d_engine/kv/v1/channel_pb.js";
 import {
   CodecError,
   decodeKvQuery,
@@ -17,7 +21,6 @@ import {
   encodeLinkEvent,
 } from "../src/internal.js";
 
-const { ChannelRequestSchema, ChannelResponseSchema } = kvChannel;
 const actions = ["open", "publish", "change", "receive"];
 const number = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const name = fc.oneof(fc.constantFrom("a", "b", "ab"), fc.string({ unit: "grapheme" }));

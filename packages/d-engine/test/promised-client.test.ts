@@ -53,6 +53,7 @@ const uses: Record<string, [use: (client: Client) => Promise<unknown>, expected:
   acquireLock: [(c) => api.acquireLock(c, "a").then(released), true],
   barrier: [(c) => api.barrier(c, "a", 1).wait(), undefined],
   breakLock: [(c) => api.breakLock(c, "a"), undefined],
+  channel: [(c) => api.channel(c, "a").publish(1), 0],
   counter: [(c) => api.counter(c, "a").add(2), 2],
   discover: [(c) => api.discover(c, "a").ready(), expect.any(Number)],
   elect: [async (c) => (await api.elect(c, "a")).token, expect.any(Number)],
@@ -159,7 +160,15 @@ const usesOfEngine: Record<string, [use: (engine: unknown) => Promise<unknown>, 
 };
 
 it("lists every export that takes a client or an engine", () => {
-  const madeByFactories = ["Barrier", "Counter", "LiveMap", "Lock", "Queue", "Registration"];
+  const madeByFactories = [
+    "Barrier",
+    "Channel",
+    "Counter",
+    "LiveMap",
+    "Lock",
+    "Queue",
+    "Registration",
+  ];
   const startTheEngine = ["EngineModule", "enginePlugin"];
   const functions = Object.keys(api).filter(
     (name) => typeof api[name] === "function" && !(api[name].prototype instanceof Error),
