@@ -1,6 +1,7 @@
 import type { DescFile } from "@bufbuild/protobuf";
 import { describe, expect, it } from "vitest";
 import { file_etcd_election, file_etcd_lock, file_etcd_rpc } from "../src/etcd.js";
+import { file_d_engine_kv_v1_channel } from "../src/gen/d_engine/kv/v1/channel_pb.js";
 import {
   admin,
   auth,
@@ -65,6 +66,7 @@ const beyondContract: readonly ContractFile[] = [
     path: "d_engine/session/v1/session",
     descriptor: session.file_d_engine_session_v1_session,
   },
+  { table: "kv-channel", path: "d_engine/kv/v1/channel", descriptor: file_d_engine_kv_v1_channel },
   {
     table: "kv-command",
     path: "d_engine/kv/v1/command",
