@@ -1,3 +1,4 @@
+import { channelResponseSize, encodeChannelResponse, type HubResponse } from "./channel.js";
 import { writeBytes } from "./fields.js";
 import type { KvQuery, KvQueryResult } from "./kv-command.js";
 import { Slab } from "./slab.js";
@@ -11,21 +12,33 @@ export const CHANNEL_TAG = 0x2a;
  * An encoded `ChannelRequest` as a query, or a `ChannelResponse` as its result. The public unions leave
  * this kind out, so that users' exhaustive switches keep compiling.
  */
-interface ChannelPayload {
-  readonly kind: "channel";
-  readonly bytes: Uint8Array;
-}
+type ChannelPayload =
+  | { readonly kind: "channel"; readonly bytes: Uint8Array }
+  /** Stays unencoded until there is capacity to send it, because many responses can share its events. */
+  | { readonly kind: "channel"; readonly response: HubResponse };
 
 export function asChannelPayload(bytes: Uint8Array): KvQuery & KvQueryResult {
   const payload: ChannelPayload = { kind: "channel", bytes };
   return payload as unknown as KvQuery & KvQueryResult;
 }
 
-/** The inverse of `asChannelPayload`. Returns `undefined` for any other query or result. */
+export function asChannelResult(response: HubResponse): KvQueryResult {
+  const payload: ChannelPayload = { kind: "channel", response };
+  return payload as unknown as KvQueryResult;
+}
+
+/** Returns the size of what `channelPayloadIn` would return. */
+export function channelPayloadSize(result: KvQueryResult | ChannelPayload): number | undefined {
+  if (result.kind !== "channel") return undefined;
+  return "bytes" in result ? result.bytes.length : channelResponseSize(result.response);
+}
+
+/** Returns the encoded request or response, or `undefined` for any other query or result. */
 export function channelPayloadIn(
   carrier: KvQuery | KvQueryResult | ChannelPayload,
 ): Uint8Array | undefined {
-  return carrier.kind === "channel" ? carrier.bytes : undefined;
+  if (carrier.kind !== "channel") return undefined;
+  return "bytes" in carrier ? carrier.bytes : encodeChannelResponse(carrier.response);
 }
 
 /** Whether a query, encoded or not, is a request of a channel. */

@@ -125,13 +125,18 @@ export function encodeLinkEvent(event: LinkEvent): Uint8Array {
 }
 
 /** `events` come from `encodeLinkEvent`. */
-export function encodeChannelResponse(
-  response: Pick<ChannelResponse, "link"> & Partial<ChannelResponse<Uint8Array>>,
-): Uint8Array {
+export type HubResponse = Pick<ChannelResponse, "link"> & Partial<ChannelResponse<Uint8Array>>;
+
+export function channelResponseSize(response: HubResponse): number {
   const { link, reached = none, denied = none, events = none } = response;
   let size = uintFieldSize(link) + numbersSize(reached) + numbersSize(denied);
   for (const event of events) size += event.length;
-  const writer = new Writer(shortLived.take(size));
+  return size;
+}
+
+export function encodeChannelResponse(response: HubResponse): Uint8Array {
+  const { link, reached = none, denied = none, events = none } = response;
+  const writer = new Writer(shortLived.take(channelResponseSize(response)));
   writer.uint64Field(0x08, link, "ChannelResponse.link");
   for (const count of reached) writer.tagged(0x10, count);
   for (const index of denied) writer.tagged(0x18, index);

@@ -13,9 +13,16 @@ export {
   encodeChannelRequest,
   encodeChannelResponse,
   encodeLinkEvent,
+  type HubResponse,
   type LinkEvent,
 } from "./channel.js";
-export { asChannelPayload, channelPayloadIn, isChannelQuery } from "./channel-query.js";
+export {
+  asChannelPayload,
+  asChannelResult,
+  channelPayloadIn,
+  channelPayloadSize,
+  isChannelQuery,
+} from "./channel-query.js";
 export {
   asDetail,
   EXCHANGE_ENTRIES_MAX,

@@ -20,6 +20,7 @@ import {
   type TxnOperationResult,
   type TxnResult,
 } from "../src/index.js";
+import { asChannelPayload } from "../src/internal.js";
 import { fromGenerated } from "./exchange-model.js";
 import {
   authKinds,
@@ -136,6 +137,8 @@ export function expectedKvQuery(bytes: Uint8Array): KvQuery {
   const message = read(kvCommand.QuerySchema, bytes);
   const { query, selection } = fromBinary(kvCommand.QuerySchema, message);
   switch (query.case) {
+    case "channel":
+      return asChannelPayload(query.value);
     case "range":
       return { ...expectedRange(query.value), ...expectedSelection(selection) };
     case "leaseTimeToLive":
@@ -151,6 +154,8 @@ export function expectedKvQueryResult(bytes: Uint8Array): KvQueryResult {
   const message = read(kvCommand.QueryResultSchema, bytes);
   const { result, selected } = fromBinary(kvCommand.QueryResultSchema, message);
   switch (result.case) {
+    case "channel":
+      return asChannelPayload(result.value);
     case "range":
       return { kind: "range", ...expectedRangeResult(result.value), ...(selected && { selected }) };
     case "lease": {

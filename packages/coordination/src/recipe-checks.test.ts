@@ -26,6 +26,7 @@ const calls: Readonly<Record<string, () => unknown>> = {
   barrier: () => recipes.barrier(client, "n", 2).wait(wrong),
   transact: () => recipes.transact(client, work, wrong),
   records: () => recipes.records(client, "p/").update("k", work, wrong),
+  channel: () => recipes.channel(client, "n").subscribe(wrong),
   counter: () => recipes.counter(client, "n").get(wrong),
   breakLock: () => recipes.breakLock(client, "n", wrong),
   listLocks: () => recipes.listLocks(client, wrong),

@@ -2,6 +2,7 @@ import {
   decodeChannelRequest,
   decodeChannelResponse,
   encodeChannelRequest,
+  encodeChannelResponse,
 } from "@d-engine/codec/internal";
 import { Cancellation } from "@d-engine/core";
 import { expect, it } from "vitest";
@@ -13,7 +14,9 @@ function start(limits = {}) {
   const hub = new ChannelHub({ clock, random: () => 0.5, limits });
   const send = async (request, { access, signal } = {}) => {
     const decoded = decodeChannelRequest(encodeChannelRequest(request));
-    return decodeChannelResponse(await hub.serve(decoded, () => access, signal));
+    return decodeChannelResponse(
+      encodeChannelResponse(await hub.serve(decoded, () => access, signal)),
+    );
   };
   const open = async (...names: string[]) => {
     const { link } = await send({ action: "open", link: 0 });

@@ -1,8 +1,8 @@
 import { NameIndex } from "@d-engine/client/internal";
 import {
   type ChannelRequest,
-  encodeChannelResponse,
   encodeLinkEvent,
+  type HubResponse,
   type LinkEvent,
 } from "@d-engine/codec/internal";
 import { type CancelSignal, type Clock, EngineError, isEngineError } from "@d-engine/core";
@@ -74,7 +74,7 @@ export class ChannelHub {
   }
 
   /**
-   * Returns the encoded response. Only a receive waits for it. `accessOf` returns the current
+   * Returns the response. Only a receive waits for it. `accessOf` returns the current
    * permissions of the sender, or `undefined` if it may do everything.
    *
    * @throws EngineError `UNAUTHENTICATED`, `RATE_LIMITED`
@@ -83,17 +83,17 @@ export class ChannelHub {
     request: ChannelRequest,
     accessOf: () => Access | undefined,
     signal?: CancelSignal,
-  ): Uint8Array | Promise<Uint8Array> {
+  ): HubResponse | Promise<HubResponse> {
     const access = accessOf();
     const found = this.#links.get(request.link);
     let link = found?.user === access?.name ? found : undefined;
     if (request.action === "open") link ??= this.#open(access);
-    if (link === undefined) return encodeChannelResponse({ link: 0 });
+    if (link === undefined) return { link: 0 };
     link.usedBy(accessOf);
     if (request.action === "receive") return link.receive(request.sequence, request.waitMs, signal);
     if (request.action === "publish") return this.#publish(link, request, access);
     if (request.action === "change") this.#change(link, request, access);
-    return encodeChannelResponse({ link: link.id });
+    return { link: link.id };
   }
 
   /** Drops the links that have a subscription which their user may no longer have. */
@@ -121,7 +121,7 @@ export class ChannelHub {
     return link;
   }
 
-  #publish(link: ChannelLink, request: ChannelRequest, access: Access | undefined): Uint8Array {
+  #publish(link: ChannelLink, request: ChannelRequest, access: Access | undefined): HubResponse {
     const { sequence, messages } = request;
     // The client has given up on an earlier request, so it ignores the response.
     if (link.lastPublish !== undefined && sequence <= link.lastPublish.sequence)
@@ -145,9 +145,8 @@ export class ChannelHub {
     }
     this.#counts.messages += messages.length - denied.length;
     this.#flush(receivers);
-    const response = encodeChannelResponse({ link: link.id, reached, denied });
-    // A copy does not retain the chunk that the response is part of.
-    link.lastPublish = { sequence, response: new Uint8Array(response) };
+    const response = { link: link.id, reached, denied };
+    link.lastPublish = { sequence, response };
     return response;
   }
 

@@ -1,5 +1,5 @@
 import { Alarm } from "@d-engine/client/internal";
-import { type ChannelSubscription, encodeChannelResponse } from "@d-engine/codec/internal";
+import type { ChannelSubscription, HubResponse } from "@d-engine/codec/internal";
 import type { CancelSignal, Clock } from "@d-engine/core";
 import type { Access } from "@d-engine/kv";
 import { Fifo } from "../driver/fifo.js";
@@ -22,7 +22,7 @@ export interface ChannelLinkSetup {
 }
 
 interface Receiver {
-  readonly resolve: (response: Uint8Array) => void;
+  readonly resolve: (response: HubResponse) => void;
   readonly signal: CancelSignal | undefined;
 }
 
@@ -46,7 +46,7 @@ export class ChannelLink {
   accessOf: () => Access | undefined = () => undefined;
   readonly subscriptions = new Map<number, LinkSubscription>();
   lastChange = 0;
-  lastPublish: { readonly sequence: number; readonly response: Uint8Array } | undefined;
+  lastPublish: { readonly sequence: number; readonly response: HubResponse } | undefined;
   /** The memory that the unacknowledged events would take if no other link shared them. */
   bufferedBytes = 0;
   readonly #setup: ChannelLinkSetup;
@@ -85,7 +85,11 @@ export class ChannelLink {
   }
 
   /** Drops the first `received` events of the link, and resolves to a response with the next ones. */
-  receive(received: number, waitMs: number, signal: CancelSignal | undefined): Promise<Uint8Array> {
+  receive(
+    received: number,
+    waitMs: number,
+    signal: CancelSignal | undefined,
+  ): Promise<HubResponse> {
     // A delayed copy of an earlier request must not disturb the current one.
     if (received < this.#acknowledged) return Promise.resolve(this.#empty());
     while (this.#acknowledged < received && this.#events.length > 0) this.#dropOldest();
@@ -101,7 +105,7 @@ export class ChannelLink {
   /** Frees the events, and tells a waiting receiver that the link is lost. */
   close(): void {
     while (this.#events.length > 0) this.#dropOldest();
-    if (this.#receiver !== undefined) this.#respond(encodeChannelResponse({ link: 0 }));
+    if (this.#receiver !== undefined) this.#respond({ link: 0 });
     this.#alarm.clear();
   }
 
@@ -113,21 +117,21 @@ export class ChannelLink {
     this.#setup.usage.bufferedBytes -= slotBytes + (--event.readers === 0 ? bytes : 0);
   }
 
-  #response(): Uint8Array {
+  #response(): HubResponse {
     const events: Uint8Array[] = [];
     let size = 0;
     for (const { bytes } of this.#events) {
       size += bytes.length;
       if (events.push(bytes) >= receivedEventsMax || size >= receivedBytesMax) break;
     }
-    return encodeChannelResponse({ link: this.id, events });
+    return { link: this.id, events };
   }
 
-  #empty(): Uint8Array {
-    return encodeChannelResponse({ link: this.id });
+  #empty(): HubResponse {
+    return { link: this.id };
   }
 
-  #respond(response: Uint8Array): void {
+  #respond(response: HubResponse): void {
     const { resolve, signal } = this.#receiver!;
     this.#receiver = undefined;
     signal?.removeEventListener("abort", this.#onCancel);

@@ -1,5 +1,5 @@
 import type { KvQueryResult } from "@d-engine/codec";
-import { channelPayloadIn } from "@d-engine/codec/internal";
+import { channelPayloadSize } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 
 /** Maximum framing overhead per key-value pair in a response, in bytes. */
@@ -33,8 +33,8 @@ export class AnswerBytes {
 
 /** Estimates the encoded size of a query result, in bytes. */
 export function queryAnswerBytes(result: KvQueryResult): number {
-  const payload = channelPayloadIn(result);
-  if (payload !== undefined) return payload.length;
+  const payloadBytes = channelPayloadSize(result);
+  if (payloadBytes !== undefined) return payloadBytes;
   if (result.kind === "leases") return frameBytes * result.ids.length;
   if (result.kind === "lease") {
     return result.keys.reduce((sum, { length }) => sum + length + frameBytes, frameBytes);

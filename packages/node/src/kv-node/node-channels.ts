@@ -1,6 +1,6 @@
 import { CodecError, type KvQueryResult } from "@d-engine/codec";
 import {
-  asChannelPayload,
+  asChannelResult,
   type ChannelRequest,
   decodeChannelRequest,
 } from "@d-engine/codec/internal";
@@ -43,12 +43,12 @@ export class NodeChannels {
     request.waitMs = Math.min(request.waitMs, waitMsMax);
     if (request.action === "receive") {
       signal?.throwIfAborted();
-      return asChannelPayload(await this.hub.serve(request, access, signal));
+      return asChannelResult(await this.hub.serve(request, access, signal));
     }
     // A deposed leader would acknowledge a message that the new leader's subscribers never get.
     await driver.readInTurn(confirmed, { timeoutMs, signal, confirmsLeader: true });
     checkLeads();
-    return asChannelPayload(await this.hub.serve(request, access));
+    return asChannelResult(await this.hub.serve(request, access));
   }
 }
 

@@ -1,6 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Watch } from "@d-engine/client";
-import { keyToString, Slab } from "@d-engine/codec";
+import { type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
+import { asChannelPayload, channelPayloadIn } from "@d-engine/codec/internal";
 import { assertNever, EngineError, type RealTimer, realTime } from "@d-engine/core";
 import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
 import { membershipSnapshotOf } from "@d-engine/node";
@@ -169,7 +170,7 @@ export class ThreadServer {
       case "scan":
         return client.scanPrefix(request.prefix, options);
       case "query":
-        return client.query(request.query, options);
+        return client.query(request.query, options).then(inOnePiece);
       case "members":
         return client.listMembers(options);
       case "leaderId":
@@ -235,6 +236,12 @@ interface ServedWatch {
   readonly watch: Watch;
   /** The revision last reported to the caller. */
   told: number;
+}
+
+/** The response to a subscriber has an array for each message, which would be sent one by one. */
+function inOnePiece(result: KvQueryResult): KvQueryResult {
+  const payload = channelPayloadIn(result);
+  return payload === undefined ? result : asChannelPayload(payload);
 }
 
 /** Whether the result is a write outcome that contains no byte arrays, as most results are. */

@@ -1,3 +1,5 @@
+import { encodeKvQuery } from "@d-engine/codec";
+import { asChannelPayload, asChannelResult } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
 import { MapNode, sharedState } from "../../../../server/test/map-node.js";
 import { VirtualClock } from "../../driver/testing/virtual-clock.js";
@@ -29,5 +31,33 @@ describe("NodeOperations", () => {
     expect(node.seen).toHaveLength(2);
     await clock.turn();
     expect(answered).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  it("lets subscribers wait side by side, and sends only the responses that fit", async () => {
+    const clock = new VirtualClock();
+    const waiting: (() => void)[] = [];
+    const result = asChannelResult({ link: 1, events: [new Uint8Array(600)] });
+    const sink = { unreadBytes: 0, add: ({ answer }) => (sink.unreadBytes += answer.length) };
+    const operations = new NodeOperations({
+      node: { query: () => new Promise((resolve) => waiting.push(() => resolve(result))) },
+      caller: ANONYMOUS,
+      limits: { ...STREAM_DEFAULTS, sessionAnswerBytesMax: 1_000 },
+      clock,
+      answers: { hasRoom: true },
+      sink,
+      onBug: (error) => expect.unreachable(String(error)),
+    });
+    const query = encodeKvQuery(asChannelPayload(new Uint8Array(0)));
+    const start = (id: number) => operations.start({ kind: "query", id, timeoutMs: 0, query });
+    start(1);
+    waiting.pop()!();
+    await clock.turn();
+    const responseBytes = sink.unreadBytes;
+    sink.unreadBytes = 0;
+    for (const id of [2, 3, 4]) start(id);
+    expect(waiting).toHaveLength(3);
+    for (const respond of waiting) respond();
+    await clock.turn();
+    expect(sink.unreadBytes).toBe(responseBytes);
   });
 });

@@ -16,6 +16,7 @@ import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
 import type { Caller } from "../../kv-node/caller.js";
 import type {
   LocalNode,
+  QueryRequestOptions,
   ReadRequestOptions,
   WriteRequestOptions,
 } from "../../kv-node/local-node.js";
@@ -92,12 +93,9 @@ export class NodeOperations {
       case "write":
         this.write(operation, operation.keepsOrder ? { origin: this } : undefined);
         break;
-      case "query":
-        if (isChannelQuery(operation.query)) void this.#channel(operation);
-        else this.#reads.add(this.#pendingRead(operation, nowMs));
-        break;
       case "read":
       case "longRead":
+      case "query":
         this.#reads.add(this.#pendingRead(operation, nowMs));
         break;
       case "scan":
@@ -243,31 +241,23 @@ export class NodeOperations {
   }
 
   async #query(read: PendingRead, { id, query, policy }: Query): Promise<void> {
-    const { node, sink } = this.#setup;
+    const { node, sink, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
     try {
-      const result = await node.query(queryOf(query), this.#optionsOf(read, policy));
+      const asked = queryOf(query);
+      let options: QueryRequestOptions = this.#optionsOf(read, policy);
+      if (isChannelQuery(asked)) {
+        // A subscriber may wait for long, and must not hold up reads meanwhile.
+        this.#reads.ended(read);
+        this.#waits.add(id);
+        options = { ...options, waitMsMax };
+      }
+      const result = await node.query(asked, options);
       // Check capacity first, to avoid encoding results that would then be dropped.
       if (!this.#admits(read, queryAnswerBytes(result))) return;
       sink.add({ kind: "query", id, answer: encodeKvQueryResult(result) });
     } catch (error) {
       this.#failed(read, error);
     }
-  }
-
-  /** Bypasses the throttle, where a waiting subscriber would hold up reads. Its responses are limited in size. */
-  async #channel({ id, query, timeoutMs }: Query): Promise<void> {
-    const { node, caller, sink, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
-    const signal = this.#cancellable(id);
-    this.#waits.add(id);
-    try {
-      const options = { caller, signal, timeoutMs: timeoutMs || undefined, waitMsMax };
-      const result = await node.query(queryOf(query), options);
-      sink.add({ kind: "query", id, answer: encodeKvQueryResult(result) });
-    } catch (error) {
-      this.fail(id, error, "read");
-    }
-    this.#cancellations.delete(id);
-    this.#waits.delete(id);
   }
 
   async #scan(read: PendingRead, { id, prefix, policy }: Scan): Promise<void> {
@@ -314,6 +304,7 @@ export class NodeOperations {
   #ended(read: PendingRead): void {
     const { id, kind } = read.operation;
     this.#reads.ended(read);
+    this.#waits.delete(id);
     if (!this.#cancellations.delete(id) || kind !== "scan") return;
     this.#scans -= 1;
     this.#nextScan();
