@@ -1,8 +1,9 @@
-import { withCallback } from "./call-user.js";
+import { callUser, withCallback } from "./call-user.js";
 import type { Reply } from "./reply.js";
 import {
   addAllCommands,
   addCommand,
+  errorOf,
   type Request,
   requestOf,
   resultOf,
@@ -72,8 +73,16 @@ export class Pipeline {
 
   #sendAll(): Promise<Outcome[]> {
     const outcomes = this.#send(this.#requests).map((sent, at) => {
-      const result = sent.then((reply) => this.#resultAt(at, reply));
-      return withCallback(result, this.#requests[at]!.callback).then(succeeded, failed);
+      const request = this.#requests[at]!;
+      const report = (outcome: Outcome): Outcome => {
+        const { callback } = request;
+        if (callback !== undefined) callUser(() => callback(outcome[0], outcome[1]));
+        return outcome;
+      };
+      return sent.then(
+        (reply) => report([null, this.#resultAt(at, reply)]),
+        (error: unknown) => report([errorOf(request, error)]),
+      );
     });
     return Promise.all(outcomes);
   }
@@ -81,9 +90,9 @@ export class Pipeline {
   /** Each reply inside that of `EXEC` is decoded for the command that it belongs to. */
   #resultAt(at: number, reply: Reply): unknown {
     const request = this.#requests[at]!;
-    if (request.name !== "exec" || !Array.isArray(reply))
-      return resultOf(request, reply, this.options.stringNumbers === true);
     const { stringNumbers = false } = this.options;
+    if (request.name !== "exec" || !Array.isArray(reply))
+      return resultOf(request, reply, stringNumbers);
     const first = at - reply.length;
     return reply.map((part, n) =>
       resultOf(this.#requests[first + n] ?? request, part, stringNumbers),
@@ -91,18 +100,10 @@ export class Pipeline {
   }
 }
 
-function succeeded(result: unknown): Outcome {
-  return [null, result];
-}
-
-function failed(error: unknown): Outcome {
-  return [error];
-}
-
 /** Gives the results of `EXEC` the shape of a pipeline's. */
 export function outcomesOf(results: unknown): unknown {
   if (!Array.isArray(results)) return results;
-  return results.map((result) => (result instanceof Error ? failed(result) : succeeded(result)));
+  return results.map((result) => (result instanceof Error ? [result] : [null, result]));
 }
 
 function unwrap(outcomes: readonly Outcome[]): unknown {

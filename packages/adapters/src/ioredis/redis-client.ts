@@ -1,18 +1,18 @@
 import { EventEmitter } from "node:events";
 import { isEngineError, realTime } from "@d-engine/core";
 import { warn } from "../warn.js";
-import { textOf } from "./binary.js";
 import { callUser, withCallback } from "./call-user.js";
 import { Connection } from "./connection.js";
 import { onClosed } from "./on-closed.js";
 import { type Options, optionsOf } from "./options.js";
 import { outcomesOf, Pipeline } from "./pipeline.js";
-import { type Reply, ReplyError } from "./reply.js";
+import type { Reply } from "./reply.js";
 import {
   addAllCommands,
   addCommand,
   argumentOf,
   commandNames,
+  errorOf,
   type Request,
   requestOf,
   resultOf,
@@ -130,8 +130,9 @@ export class RedisClient extends EventEmitter {
 
   [SUBMIT](request: Request): Promise<unknown> {
     const { stringNumbers = false } = this.options;
-    const result = this.#send([request])[0]!.then((reply) =>
-      resultOf(request, reply, stringNumbers),
+    const result = this.#send([request])[0]!.then(
+      (reply) => resultOf(request, reply, stringNumbers),
+      (error: unknown) => Promise.reject(errorOf(request, error)),
     );
     return withCallback(result, request.callback);
   }
@@ -158,10 +159,7 @@ export class RedisClient extends EventEmitter {
       }
       const sent = this.#connection.send(name, args, keyPrefix);
       if (name === "quit") this.#endedBy = closedError;
-      return sent.catch((error: unknown) => {
-        if (!(error instanceof ReplyError)) throw error;
-        throw Object.assign(error, { command: { name, args: args.map(textOf) } });
-      });
+      return sent;
     });
   }
 

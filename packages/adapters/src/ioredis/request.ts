@@ -3,7 +3,7 @@ import { type Binary, binaryOf, bufferOf, textOf } from "./binary.js";
 import { COMMANDS } from "./commands/command-table.js";
 import { CONNECTION_COMMANDS } from "./connection.js";
 import { REFUSED } from "./refusals.js";
-import type { Reply } from "./reply.js";
+import { type Reply, ReplyError } from "./reply.js";
 
 export type Callback = (error: unknown, result?: unknown) => void;
 
@@ -43,14 +43,23 @@ export function argumentOf(value: unknown): Binary {
   return binaryOf(value instanceof Buffer ? value : String(value ?? ""));
 }
 
+/** Returns what the caller of `request` gets for an error. */
+export function errorOf({ name, args }: Request, error: unknown): unknown {
+  if (!(error instanceof ReplyError)) return error;
+  return Object.assign(error, { command: { name, args: args.map(textOf) } });
+}
+
+function decode(reply: Reply, wantsBuffers: boolean, stringNumbers: boolean): unknown {
+  if (typeof reply === "string") return wantsBuffers ? bufferOf(reply) : textOf(reply);
+  if (typeof reply !== "object") return stringNumbers ? String(reply) : Number(reply);
+  return Array.isArray(reply)
+    ? reply.map((one) => decode(one, wantsBuffers, stringNumbers))
+    : reply;
+}
+
 /** Returns what the caller of `request` gets for a reply. */
 export function resultOf(request: Request, reply: Reply, stringNumbers: boolean): unknown {
-  const decode = (part: Reply): unknown => {
-    if (typeof part === "string") return request.wantsBuffers ? bufferOf(part) : textOf(part);
-    if (typeof part === "object") return Array.isArray(part) ? part.map(decode) : part;
-    return stringNumbers ? String(part) : Number(part);
-  };
-  const result = decode(reply);
+  const result = decode(reply, request.wantsBuffers, stringNumbers);
   if (request.name !== "hgetall" || !Array.isArray(result)) return result;
   return Object.fromEntries(result.flatMap((item, at) => (at % 2 ? [] : [[item, result[at + 1]]])));
 }

@@ -42,9 +42,10 @@ export function command(
   return { kind: "data", arity, keys: "first", run, ...rest };
 }
 
+const keyCounts = { none: 0, first: 1, firstTwo: 2, all: Number.POSITIVE_INFINITY };
+
 export function isKeyAt(positions: KeyPositions, at: number): boolean {
-  if (positions === "everyOther") return at % 2 === 0;
-  return at < { none: 0, first: 1, firstTwo: 2, all: Number.POSITIVE_INFINITY }[positions];
+  return positions === "everyOther" ? at % 2 === 0 : at < keyCounts[positions];
 }
 
 export function pairsOf(args: readonly Binary[]): [Binary, Binary][] {

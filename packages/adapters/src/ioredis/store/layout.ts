@@ -73,7 +73,9 @@ export function typeOfHead(headKey: Binary): Type {
 /** Returns the form of a key or member in the engine's keys. No such form starts with another. */
 export function storedName(name: Binary): Binary {
   const short = shortened(name);
-  return `${hex(hashOf(short), HASH_DIGITS)}${hex(short.length, lengthDigits)}:${short}`;
+  const hash = hashOf(short);
+  // Two halves are small integers, which convert much faster.
+  return `${hex(hash >>> 16, 4)}${hex(hash & 0xffff, 4)}${hex(short.length, lengthDigits)}:${short}`;
 }
 
 /** Returns the shortened name in `stored`, which starts with a result of `storedName`. */
