@@ -84,7 +84,7 @@ describe("redisClass", { timeout: 120_000 }, () => {
       const [h, s, l, z] = ["h", "s", "l", "z"].map((type) => type + size);
       const pairs = many(size).flatMap((name, at) => [at, name]);
       await Promise.all([redis.hset(h, pairs), redis.sadd(s, many(size))]);
-      await Promise.all([redis.rpush(l, many(size)), redis.zadd(z, ...pairs)]);
+      await Promise.all([redis.rpush(l, many(size)), redis.zadd(z, pairs)]);
       const commands = `hset ${h} f 1, hincrby ${h} f 1, hdel ${h} 5, hlen ${h}, expire ${h} 3600,
         sadd ${s} a, srem ${s} m5, sismember ${s} a, rename ${s} ${s}2,
         lpush ${l} a, rpop ${l}, lset ${l} 5 b, lrem ${l} 1 m0, ltrim ${l} 0 -2, lrange ${l} -3 -1,

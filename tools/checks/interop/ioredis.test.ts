@@ -58,6 +58,8 @@ describe.skipIf(!hasRedis)("redisClass beside ioredis", { timeout: 120_000 }, ()
   it.each(seeds)("gives the same replies and errors with seed %i", async (seed) => {
     const options = { stringNumbers: seed % 2 === 1, keyPrefix: seed % 3 === 1 ? "ä:" : "" };
     const [theirs, ours] = (await sides()).map((make) => make(options));
+    // While ioredis connects, it adds a `select` of its own after one that fails.
+    await theirs!.ping();
     const difference = await compareReplies(theirs!, ours!, seed, 300);
     if (difference !== undefined) expect.fail(`replay with SEED=${seed} SEEDS=1\n${difference}`);
   });
