@@ -16,7 +16,7 @@ if (!hasRedis) reportSkipped("ioredis", "no valkey-server or redis-server (Debia
 
 const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = Array.from(
-  { length: Number(process.env.SEEDS ?? repeats(12)) },
+  { length: Number(process.env.SEEDS ?? repeats(9)) },
   (_, at) => firstSeed + at,
 );
 

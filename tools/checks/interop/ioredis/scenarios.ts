@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { Redis, RedisOptions } from "ioredis";
+import type { ChainableCommander, Redis, RedisOptions } from "ioredis";
 
 /** Returns all that it has observed. */
 type Scenario = (make: (options?: RedisOptions) => Redis) => Promise<unknown>;
@@ -41,7 +41,9 @@ export const SCENARIOS: Record<string, Scenario> = {
     );
     const names = ["a", "room:1", "b", "é", "room", "room:é"];
     const sent = names.map((name, at) => publisher.publish(name, Buffer.of(97 + 30 * at)));
-    replies.push(await Promise.all(sent), await subscriber.unsubscribe("a", "other"));
+    // Unlike Redis, the adapter drops messages that are still on their way at an unsubscribe.
+    const [counts] = await Promise.all([Promise.all(sent), once(subscriber, "messageBuffer")]);
+    replies.push(counts, await subscriber.unsubscribe("a", "other"));
     replies.push(await publisher.publish("a", "lost"), await subscriber.psubscribe("x?[0-9]"));
     const last = new Promise((resolve) =>
       subscriber.on("pmessageBuffer", (_, __, m) => m.length === 0 && resolve(m)),
@@ -70,10 +72,10 @@ export const SCENARIOS: Record<string, Scenario> = {
 
   async "runs transactions in all forms"(make) {
     const [redis, other] = [make(), make()];
-    const nested = redis.pipeline().incr("n").multi().hset("h", "f", 1).hgetall("h").exec();
-    const seen: unknown[] = [
-      await (nested as unknown as ReturnType<Redis["pipeline"]>).get("n").exec(),
-    ];
+    // The types of ioredis lack a `multi` inside a pipeline.
+    const nested = redis.pipeline().incr("n") as ChainableCommander & Pick<Redis, "multi">;
+    void nested.multi().hset("h", "f", 1).hgetall("h").exec();
+    const seen: unknown[] = [await nested.get("n").exec()];
     seen.push(
       await redis
         .multi([
