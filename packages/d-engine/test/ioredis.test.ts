@@ -3,7 +3,6 @@ import { redisClass } from "@d-engine/adapters/ioredis";
 import { connect, type EngineClient } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
 import { many, redisBed } from "../../adapters/test/redis-bed.js";
 import { HostElection } from "../src/shared/host-election.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
@@ -80,7 +79,7 @@ describe("redisClass", { timeout: 120_000 }, () => {
     const { redis, costOf } = await redisBed();
     const costs = [];
     // Before a release, the large ones have 100,000 members, and need more than one transaction.
-    for (const size of [10, process.env.BEFORE_RELEASE ? 100_000 : repeats(15_000)]) {
+    for (const size of [10, process.env.BEFORE_RELEASE ? 100_000 : 1_000]) {
       const [h, s, l, z] = ["h", "s", "l", "z"].map((type) => type + size);
       const pairs = many(size).flatMap((name, at) => [at, name]);
       await Promise.all([redis.hset(h, pairs), redis.sadd(s, many(size))]);

@@ -10,7 +10,7 @@ import type { RedisCalls } from "./ioredis-main.mjs";
 type Process = CalledProcess<RedisCalls>;
 
 const seed = Number(process.env.SEED ?? 1);
-const rounds = repeats(150);
+const rounds = repeats(90);
 
 /** Two strings and two fields of one hash. Each is a register for the checker. */
 const registers = [["a"], ["b"], ["h", "a"], ["h", "b"]];

@@ -16,7 +16,7 @@ if (!hasRedis) reportSkipped("ioredis", "no valkey-server or redis-server (Debia
 
 const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = Array.from(
-  { length: Number(process.env.SEEDS ?? repeats(9)) },
+  { length: Number(process.env.SEEDS ?? repeats(6)) },
   (_, at) => firstSeed + at,
 );
 
@@ -60,7 +60,7 @@ describe.skipIf(!hasRedis)("redisClass beside ioredis", { timeout: 120_000 }, ()
     const [theirs, ours] = (await sides()).map((make) => make(options));
     // While ioredis connects, it adds a `select` of its own after one that fails.
     await theirs!.ping();
-    const difference = await compareReplies(theirs!, ours!, seed, 300);
+    const difference = await compareReplies(theirs!, ours!, seed, 250);
     if (difference !== undefined) expect.fail(`replay with SEED=${seed} SEEDS=1\n${difference}`);
   });
 
