@@ -42,7 +42,7 @@ async function wait(name, call) {
 
 /** Methods that are synchronous, or only called by other methods. */
 const skipped = new Set(
-  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases checkOpen abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry prepare joinScope withoutLeaseLimit onClose extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
+  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases checkOpen abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry prepare joinScope withoutLeaseLimit onClose closeAfter extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
     " ",
   ),
 );
@@ -178,6 +178,15 @@ const ofRecipes = {
       add: (counter) => counter.add(1),
       get: (counter) => counter.get(timeout),
       close,
+    }),
+  channel: (c) =>
+    all("channel", recipes.channel(c, "c"), {
+      publish: (channel) => channel.publish(1),
+      async subscribe(channel) {
+        const events = await channel.subscribe();
+        await Promise.all([events.next(), channel.publish(2)]);
+        await events.return();
+      },
     }),
   once: (c) => recipes.once(c, "o", () => 1),
   transact: (c) => recipes.transact(c, async (tx) => tx.put("t", `${await tx.getString("a")}`)),

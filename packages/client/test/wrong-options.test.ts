@@ -42,6 +42,7 @@ const others = new Set([
     "joinScope",
     "withoutLeaseLimit",
     "onClose",
+    "closeAfter",
     "watchFor",
     "endWatchesOf",
     "watchMembershipUntil",

@@ -117,7 +117,9 @@ describe("restoreIfEmpty", () => {
     await deploy("production", 1, noBackups);
     expect(await deploy("production", 1)).toBe(2);
     const { out } = await command({}, "snapshot", "list", backupTo);
-    const rows = out.split("\n").filter((line) => line.includes(hostname()) && line.includes(root));
+    const rows = out
+      .split("\n")
+      .filter((line) => line.includes(` ${hostname()} `) && line.includes(root));
     expect(rows).toEqual([
       expect.stringMatching(/staging .* 5$/),
       expect.stringMatching(/production .* 2$/),
