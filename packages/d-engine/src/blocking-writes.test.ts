@@ -46,7 +46,11 @@ describe.runIf(process.platform === "linux")("a write on a fast disk (needs Linu
   it("blocks if it is small, until one write is slow", async () => {
     await start();
     expect(await blockingAmong(20)).toBeGreaterThan(0);
-    expect(await blockingAmong(5, "v".repeat(9_000))).toBe(0);
+    expect(await blockingAmong(5, "v".repeat(9_000))).toBeGreaterThan(0);
+    expect(await blockingAmong(5, "v".repeat(17_000))).toBe(0);
+    const before = blockingWrites.count;
+    await Promise.all(["a", "b"].map((key) => engine.client().put(key, "v".repeat(4_500))));
+    expect(blockingWrites.count).toBe(before);
     tookMs = 10;
     expect(await blockingAmong(20)).toBe(1);
     tookMs = 0.1;

@@ -85,7 +85,17 @@ export class TreeReader {
 
   /** Counts the keys of a range without visiting them. */
   count({ from, to }: KeyRange): number {
-    return Math.max(0, this.rank(to) - this.rank(from));
+    if (from >= to) return 0;
+    wanted.set(from);
+    wantedEnd.set(to);
+    // A range within one leaf needs no sums of the pages before it.
+    for (let page = this.pager.load(this.root); ; ) {
+      const first = page.search(wanted);
+      const last = page.search(wantedEnd);
+      if (page.level === 0) return last - first;
+      if (first < last) return this.rank(to) - this.rank(from);
+      page = this.pager.load(page.child(first));
+    }
   }
 
   /** Returns a cursor at the place of `key`. It needs `settle` before it reads a cell. */
@@ -113,4 +123,5 @@ export class TreeReader {
 }
 
 const wanted = new SearchKey();
+const wantedEnd = new SearchKey();
 const cell = new Cell();

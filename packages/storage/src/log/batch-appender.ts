@@ -66,7 +66,7 @@ export class BatchAppender {
     const { nonce } = segment;
     const sequence = this.#sequence;
     builder.finish({ kind: "data", nonce, sequence, commitIndex }, this.#context.crc32);
-    await this.#write(segment, builder.bytes, bytes, this.isAlone);
+    await this.#write(segment, builder.bytes, bytes, this.isAlone && isSmall(builder));
     const offset = segment.end;
     this.#advance(segment, bytes, "data");
     this.#commitIndex = commitIndex;
@@ -160,4 +160,12 @@ export class BatchAppender {
     this.#sequence++;
     this.#newest = kind;
   }
+}
+
+/** A larger batch comes from many callers, whose work can overlap with the write, unless it is one entry. */
+function isSmall({ byteLength, changes }: BatchBuilder): boolean {
+  if (byteLength <= 8 * 1024) return true;
+  const [first] = changes;
+  const isOneEntry = changes.length === 1 && first?.kind === "run" && first.run.count === 1;
+  return isOneEntry && byteLength <= 16 * 1024;
 }

@@ -177,8 +177,6 @@ interface FileGuard {
   onClose(): void;
 }
 
-/** A larger batch comes from many callers, whose work can overlap with the write. */
-const loneBytesMax = 8 * 1024;
 const speeds = new WeakMap<object, DiskSpeed>();
 
 /** An open file. Its calls do not use the thread pool of Node.js (rule: own-threads). */
@@ -244,7 +242,7 @@ export class NodeFileHandle implements FileHandle {
 
   /** @internal */
   writeLone(source: Uint8Array, end: number, position: number, log: object): Promise<void> {
-    if (end > loneBytesMax || this.#syncAfterWrite) return this.write(source, 0, end, position);
+    if (this.#syncAfterWrite) return this.write(source, 0, end, position);
     if (!speeds.has(log)) speeds.set(log, new DiskSpeed());
     return this.#write(source, 0, end, position, speeds.get(log));
   }
