@@ -22,7 +22,7 @@ export interface ScenarioResult {
   readonly run?: Run;
 }
 
-/** The output of `bench jobs`, `steps` or `machines`, which has a table of its own. */
+/** The output of `bench jobs`, `steps`, `machines` or `redis`, which has a table of its own. */
 export interface JobsResult
   extends Pick<ScenarioResult, "title" | "notes" | "disturbances" | "run"> {
   readonly table: Table;
@@ -49,6 +49,7 @@ export interface BenchResult extends Run {
   readonly jobs?: JobsResult;
   readonly steps?: JobsResult;
   readonly machines?: JobsResult;
+  readonly redis?: JobsResult;
 }
 
 /** Adds the format version. */

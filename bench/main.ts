@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
 import { MACHINES_HELP, machines } from "./machines/machines.js";
+import { REDIS_HELP, redis } from "./redis/redis.js";
 import { regress } from "./regress.js";
 import { printJudgements, printScenario } from "./report/print.js";
 import { REPORT_HELP, report } from "./report/report.js";
@@ -30,6 +31,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- jobs [ROW]… [options]
        npm run bench -- steps [options]
        npm run bench -- machines [options]
+       npm run bench -- redis [options]
        npm run bench -- report FILE… [--json FILE]
 
 Default scenarios (50 minutes in total, longer on a busy machine):
@@ -70,7 +72,8 @@ scale     measures the cost of calls in stores of these sizes. Exits with 1 if a
 ${REPORT_HELP}
 ${JOBS_HELP}
 ${STEPS_HELP}
-${MACHINES_HELP}`;
+${MACHINES_HELP}
+${REDIS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
   const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -83,6 +86,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
   if (command === "steps") return await steps(rest);
+  if (command === "redis") return await redis(rest);
   if (command === "machines") return await machines(rest);
   if (command === "report") return report(root, rest);
   const result = await run(parseRun(args), printScenario);

@@ -2,18 +2,15 @@ import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
 import { freeAddresses } from "@d-engine/harness";
 import { AskedProcess } from "../asked-process.js";
-import { type JobsResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { medianRatio, summary } from "../jobs/job-rows.js";
 import { sum } from "../jobs/testbed.js";
-import { disturbances, MachineWatch, processorCount } from "../machine/machine-watch.js";
+import { MachineWatch } from "../machine/machine-watch.js";
+import { finishTable, parseTableOptions, type TableOptions } from "../own-table.js";
 import { startPostgres } from "../peers/postgres-server.js";
 import { findValkey, startValkey } from "../peers/valkey-server.js";
-import { printTable } from "../report/print.js";
 import { times, whole } from "../report/text.js";
-import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
 import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.js";
 
@@ -33,13 +30,10 @@ const waitMsMax = 120_000;
 const program = fileURLToPath(new URL("./machine-process.js", import.meta.url));
 
 type Application = AskedProcess<MachineRequest, number>;
-type Settings = ReturnType<typeof parseMachines>;
 
 /** Measures three machines and prints the table. */
 export async function machines(args: readonly string[]): Promise<number> {
-  const settings = parseMachines(args);
-  const { json } = settings;
-  const run = json === undefined ? undefined : readBenchResult(json);
+  const settings = parseTableOptions(args, { repetitions: 3, seconds: 1.5 });
   using workspace = createWorkspace(settings.dir);
   // Postgres may run as another user.
   chmodSync(workspace.path, 0o755);
@@ -65,22 +59,17 @@ export async function machines(args: readonly string[]): Promise<number> {
   const method =
     `Three processes each run ${CALLERS} producers and a worker with ${CALLERS} slots. ` +
     `BullMQ ran on ${valkey?.program} ${valkey?.version}. Each ratio is d-engine's rate divided by that of its column.`;
-  const result: JobsResult = {
-    title: "Jobs on three machines",
-    table: { header: ["Jobs per second", ...subjects, "Target"], rows },
-    notes: [method],
-    disturbances: disturbances(machine.end(), processorCount()),
-    losses: [],
-  };
-  printTable(result.table);
-  console.log(method);
-  for (const reason of result.disturbances) console.log(`Disturbed: ${reason}.`);
-  if (json !== undefined && run !== undefined) writeBenchResult(json, { ...run, machines: result });
+  const table = { header: ["Jobs per second", ...subjects, "Target"], rows };
+  finishTable("machines", { title: "Jobs on three machines", table, method, machine }, settings);
   return 0;
 }
 
 /** Returns the jobs per second for each load. */
-async function measure(subject: Subject, parent: string, settings: Settings): Promise<number[]> {
+async function measure(
+  subject: Subject,
+  parent: string,
+  settings: TableOptions,
+): Promise<number[]> {
   const folder = mkdtempSync(join(parent, "subject-"));
   chmodSync(folder, 0o755);
   const servers: AsyncDisposable[] = [];
@@ -156,22 +145,4 @@ async function jobsPerSecond(
     await delay(20);
   }
   return (1000 * total) / (performance.now() - startedMs);
-}
-
-function parseMachines(args: readonly string[]) {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      dir: { type: "string", default: ".bench" },
-      repetitions: { type: "string", default: "3" },
-      seconds: { type: "string", default: "1.5" },
-      json: { type: "string" },
-    },
-  });
-  return {
-    dir: values.dir,
-    json: values.json,
-    repetitions: Math.ceil(positive("repetitions", values.repetitions)),
-    seconds: positive("seconds", values.seconds),
-  };
 }

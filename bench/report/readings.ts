@@ -33,7 +33,10 @@ export function scenarioOf(result: BenchResult, name: ScenarioName): ScenarioRes
   return result.scenarios[name] ?? missing(`the scenario ${name}`);
 }
 
-export function tableOf(result: BenchResult, name: "jobs" | "steps" | "machines"): JobsResult {
+export function tableOf(
+  result: BenchResult,
+  name: "jobs" | "steps" | "machines" | "redis",
+): JobsResult {
   return result[name] ?? missing(`the table of bench ${name}`);
 }
 

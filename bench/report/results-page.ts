@@ -29,10 +29,10 @@ const legend = [
 
 /** Renders the page for contributors: all results except the figures in `shown`. */
 export function resultsPage(result: BenchResult, shown: readonly Reading[]): string {
-  const { scenarios, failures, jobs, steps, machines } = result;
+  const { scenarios, failures, jobs, steps, machines, redis } = result;
   const commonNotes = sharedNotes(Object.values(scenarios));
   const sections: Section[] = Object.values(scenarios);
-  sections.splice(1, 0, ...[jobs, steps, machines].filter((own) => own !== undefined));
+  sections.splice(1, 0, ...[jobs, steps, machines, redis].filter((own) => own !== undefined));
   const slower = [...losses(scenarios), ...(jobs?.losses ?? [])];
   return `${[
     GENERATED,

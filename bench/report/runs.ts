@@ -20,6 +20,7 @@ export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult
     ...(later.jobs && { jobs: dated(later.jobs) }),
     ...(later.steps && { steps: dated(later.steps) }),
     ...(later.machines && { machines: dated(later.machines) }),
+    ...(later.redis && { redis: dated(later.redis) }),
   };
 }
 

@@ -5,6 +5,7 @@ import { besideBullmq, besideDbos, besidePlainjob, coldStart } from "./questions
 import { onThreeMachines } from "./questions/machines.js";
 import { besideRedis, besideSqlite } from "./questions/one-machine.js";
 import { figure, isLoss, type Question, ratioText } from "./questions/question.js";
+import { messagesBesideRedis } from "./questions/redis.js";
 import { asDataGrows } from "./questions/size.js";
 import type { Reading } from "./readings.js";
 import { describeRun, quickWarning } from "./runs.js";
@@ -30,6 +31,7 @@ const legend = [
 export function questionsOf(result: BenchResult): Question[] {
   const questions = [
     besideRedis,
+    messagesBesideRedis,
     besideSqlite,
     besideBullmq,
     besidePlainjob,
