@@ -12,7 +12,7 @@ type Listening = Awaited<ReturnType<typeof listen>>;
 export interface SubscriptionHooks {
   /** False once the connection has ended. */
   readonly isOpen: () => boolean;
-  /** Messages may have been lost. The subscriptions go on. */
+  /** Messages may have been lost. The subscriptions continue. */
   readonly onMissed: () => void;
   readonly onEnded: (error: unknown) => void;
 }

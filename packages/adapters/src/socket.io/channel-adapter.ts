@@ -67,7 +67,7 @@ export class ChannelAdapter extends ClusterAdapterWithHeartbeat {
     await this.#listening;
   }
 
-  /** Resolves once the other processes have been told, so that the engine can be closed next. */
+  /** Resolves once the other processes have been notified, so that the engine can be closed next. */
   override async close(): Promise<void> {
     if (!this.#closing.signal.aborted) {
       super.close();

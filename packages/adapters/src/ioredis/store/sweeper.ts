@@ -77,7 +77,7 @@ export class Sweeper {
       const isSmall = (await snapshot.count(members)) <= records.smallMax;
       steps.push({ kind: "delete", keys: bytesOf(key) });
       if (isSmall) steps.push({ kind: "delete", keys: selectionOf(members) });
-      // The members go only once the entry is marked, which nobody can undo.
+      // The members go only once the entry is marked, which cannot be undone.
       else if (dueMs > 0)
         steps.push({ kind: "put", key: bytesOf(layout.garbageKey(0, id)), value: "" });
       else return { start: bytesOf(members.from), end: bytesOf(members.to) };
