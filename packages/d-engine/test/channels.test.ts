@@ -138,11 +138,12 @@ describe("a channel", () => {
     await expect(events.next()).rejects.toBe("enough");
   });
 
-  it("takes a promise of the client", async () => {
+  it("takes a promise of the client, and options that are null", async () => {
     const starting = inMemory().then((engine) => engine.client());
     const news = channel(starting, "news");
-    await using events = await news.subscribe();
-    await news.publish(1);
+    const unset = { signal: null, timeoutMs: null };
+    await using events = await news.subscribe(unset);
+    await news.publish(1, unset);
     expect(await take(events)).toEqual([message(1)]);
   });
 

@@ -63,7 +63,7 @@ export function channel<T = unknown>(
 }
 
 /**
- * A named channel. Each subscriber gets a message at most once, and the messages of one process in the order
+ * A named channel. Each subscriber gets a message at most once, and the messages of one publisher in the order
  * in which they were published. A subscriber that may have lost some gets a `missed` event.
  */
 export class Channel<T = unknown> {
@@ -98,8 +98,9 @@ export class Channel<T = unknown> {
       const message = `a message for ${this.#what} has ${bytes.length} bytes; the limit is ${CHANNEL_VALUE_BYTES_MAX}; store the data under a key, and publish the key`;
       throw new EngineError("INVALID_REQUEST", message);
     }
+    const bounds = options ? boundsOf(options) : undefined;
     try {
-      return await endsOf(this.#client).publisher.publish(this.name, bytes, isJson, options);
+      return await endsOf(this.#client).publisher.publish(this.name, bytes, isJson, bounds);
     } catch (error) {
       throw tracedError(error, options?.signal);
     }
@@ -123,12 +124,7 @@ export class Channel<T = unknown> {
   subscribe(options?: SubscribeOptions): Promise<Subscription<ChannelEvent<T>>>;
   async subscribe(options?: SubscribeOptions): Promise<Subscription<ChannelEvent<unknown>>> {
     checkSubscribe(options);
-    const { prefix, signal, timeoutMs } = options ?? {};
-    const given = {
-      prefix: prefix ?? false,
-      signal: signal ?? undefined,
-      timeoutMs: timeoutMs ?? undefined,
-    };
+    const given = { prefix: options?.prefix ?? false, ...boundsOf(options ?? {}) };
     try {
       return await BufferedSubscription.open(this.#client, this.name, given);
     } catch (error) {
@@ -150,4 +146,9 @@ export class Channel<T = unknown> {
       throw new EngineError("INVALID_REQUEST", message, { cause });
     }
   }
+}
+
+/** As everywhere, an option that is `null` counts as not set. */
+function boundsOf({ signal, timeoutMs }: CallOptions) {
+  return { signal: signal ?? undefined, timeoutMs: timeoutMs ?? undefined };
 }
