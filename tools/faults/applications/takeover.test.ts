@@ -19,13 +19,14 @@ const callsMax = 120;
 async function atEachCall(
   ending: Fault["kind"],
   ambush: Omit<Ambush, "afterCalls">,
+  platform = EMPTY_PLAN.traits.platform,
 ): Promise<void> {
   const action = { kind: ending, target: 0, durationMs: 3_000 };
   const step = Math.floor(callsMax / slowRepeats(callsMax));
   for (let afterCalls = 1 + (seed % step); afterCalls <= callsMax; afterCalls += step) {
     const plan: Plan = {
       ...EMPTY_PLAN,
-      traits: { ...EMPTY_PLAN.traits, hasFlock: afterCalls % 2 === 0 },
+      traits: { ...EMPTY_PLAN.traits, platform, hasFlock: afterCalls % 2 === 0 },
       programs: programsOf([0, 100, 200]).map((one, at) =>
         at === 2 ? one : { ...one, tasks: [] },
       ),
@@ -42,6 +43,9 @@ describe("a takeover", () => {
     "survives a %s of the successor at each system call",
     (kind) => atEachCall("kill", { kind, target: 1, durationMs: 12_000 }),
   );
+
+  it("survives a block of the successor at each system call, where a refusal proves no death", () =>
+    atEachCall("kill", { kind: "block", target: 1, durationMs: 30_000 }, "darwin"));
 
   it("survives a suspension of the closing host at each system call", () =>
     atEachCall("stop", { kind: "suspend", target: 0, durationMs: 2_000 }));

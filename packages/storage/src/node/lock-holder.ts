@@ -13,7 +13,7 @@ import { isOnLocalDisk } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { listContenders } from "./lock-socket.js";
-import { probeSocket } from "./probe-socket.js";
+import { isSocketMissing, probeSocket } from "./probe-socket.js";
 import { isRefusal, talkTo } from "./socket-path.js";
 import { thisMachine } from "./this-machine.js";
 
@@ -165,14 +165,17 @@ export async function awaitHolderResponse(
   await listenUntil("data", lockDirectory, signal, system);
 }
 
-/** Whether a lock socket is unreachable although its owner may be running, as in another container. */
+/**
+ * Whether a lock socket is out of sight, as in another container. A socket that refuses connections
+ * does not count: its owner is dead, exiting or blocked, so waiting helps.
+ */
 export async function hasHiddenContender(
   lockDirectory: string,
   system: LocalSystem,
 ): Promise<boolean> {
   const names = await listContenders(lockDirectory, system);
-  const states = names.map((name) => probeSocket(`${lockDirectory}/${name}`, system));
-  return (await Promise.all(states)).includes("unreachable");
+  const missing = names.map((name) => isSocketMissing(`${lockDirectory}/${name}`, system));
+  return (await Promise.all(missing)).includes(true);
 }
 
 type LastEvent = "data" | "close";

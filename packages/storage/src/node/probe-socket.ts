@@ -17,14 +17,8 @@ export type SocketState = "alive" | "dead" | "unreachable" | "unknown";
  */
 export async function probeSocket(name: string, system: LocalSystem): Promise<SocketState> {
   const path = await socketBehind(name, system);
-  const error = await talkTo(path, system, (socket) =>
-    new Promise<unknown>((resolve) => {
-      socket.on("connect", () => resolve(undefined));
-      socket.on("error", resolve);
-    }).finally(() => socket.destroy()),
-  );
+  const error = await connectionError(path, system);
   if (error === undefined) return "alive";
-  if (isResourceShortage(error)) throw error;
   if (errnoOf(error) === "ENOENT") return "unreachable";
   if (!isRefusal(error)) return "unknown";
   const { refusalProvesDeath, socketsAreFiles } = platformOf(system);
@@ -38,4 +32,20 @@ export async function probeSocket(name: string, system: LocalSystem): Promise<So
 /** Whether the socket alone proves that its owner is dead. */
 export async function isDead(name: string, system: LocalSystem = localSystem): Promise<boolean> {
   return (await probeSocket(name, system)) === "dead";
+}
+
+/** Whether a name in the lock directory refers to a socket that does not exist for this process. */
+export async function isSocketMissing(name: string, system: LocalSystem): Promise<boolean> {
+  return errnoOf(await connectionError(await socketBehind(name, system), system)) === "ENOENT";
+}
+
+async function connectionError(path: string, system: LocalSystem): Promise<unknown> {
+  const error = await talkTo(path, system, (socket) =>
+    new Promise<unknown>((resolve) => {
+      socket.on("connect", () => resolve(undefined));
+      socket.on("error", resolve);
+    }).finally(() => socket.destroy()),
+  );
+  if (isResourceShortage(error)) throw error;
+  return error;
 }
