@@ -109,6 +109,30 @@ describe("Driver in a three-node cluster", () => {
     expect(lead.store.get(utf8("b"))).toBeUndefined();
   });
 
+  it("gives up a deposed leader's writes if the new leader's entries take long to arrive", async () => {
+    const cluster = await startCluster({ requestTimeoutMs: 60_000 });
+    const { clock, network } = cluster;
+    const lead = cluster.leader();
+    if (lead === undefined) throw new Error("no leader");
+    network.cut(lead.node.status().nodeId);
+    const write = follow(lead.node.write(put("a", "lost")));
+    await clock.advance(2);
+    const { nodeId } = await deposeLeader(cluster);
+    // Without a leader, nobody else could be asked for the outcome.
+    await clock.advance(5_000);
+    network.disturb = (message, to) => {
+      const isHeld = to === nodeId && "entries" in message && message.entries.length > 0;
+      return isHeld ? [] : [{ message, delayMs: 1 }];
+    };
+    network.heal(nodeId);
+    await clock.advanceUntil(() => lead.node.status().leaderId !== undefined);
+    await clock.advance(1_900);
+    expect(outcomeOf(write())).toBe("pending");
+    await clock.advance(500);
+    expect(outcomeOf(write())).toBe("OUTCOME_UNKNOWN unknown");
+    expect(lead.node.driver.metrics()).toMatchObject({ pendingProposals: 0, proposalsUnknown: 1 });
+  });
+
   it("times out every pending write whose log entry is never overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 400 });
     const lead = cluster.leader();

@@ -44,6 +44,7 @@ import { BatchLinger } from "./writes/batch-linger.js";
 import { HoldTimer } from "./writes/hold-timer.js";
 import { isManyReaders } from "./writes/proposal-pace.js";
 import { NEVER_DROPPED, type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
+import { StrandedWrites } from "./writes/stranded-writes.js";
 
 export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly node: RaftNode;
@@ -82,6 +83,7 @@ export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
   readonly #admission: AdmissionControl;
   readonly #proposals: ProposalQueue<Result>;
+  readonly #stranded: StrandedWrites;
   readonly #linger: BatchLinger;
   readonly #hold: HoldTimer;
   readonly #reads: Reads;
@@ -107,6 +109,7 @@ export class Requests<Result> {
       ended: (tookMs, count) => latencies.write.observe(tookMs, count),
     };
     this.#proposals = new ProposalQueue({ entriesMax, bytesMax }, timer);
+    this.#stranded = new StrandedWrites(setup, this.#proposals);
     this.#linger = new BatchLinger({
       ...setup,
       queued: () => this.#proposals.openEntries,
@@ -348,6 +351,7 @@ export class Requests<Result> {
     const nowMs = this.#setup.clock.nowMs();
     this.blocks.awake(nowMs);
     this.#proposals.expire(nowMs);
+    this.#stranded.tick(nowMs);
     this.#reads.expire(nowMs);
     this.#changes.expire(nowMs);
   }

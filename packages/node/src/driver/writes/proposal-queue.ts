@@ -78,6 +78,11 @@ export class ProposalQueue<Result> {
     return this.#queued.length > 0;
   }
 
+  /** Whether writes are waiting for their entries to be applied. */
+  get hasAccepted(): boolean {
+    return this.#accepted.length > 0;
+  }
+
   /** Number of commands in the newest queued batch. */
   get openEntries(): number {
     return this.#queued.peekLast()?.commands.length ?? 0;
@@ -211,6 +216,18 @@ export class ProposalQueue<Result> {
     }
   }
 
+  /** Fails the writes in the log, because this node will not learn their outcome soon. */
+  abandon(): void {
+    const error = new EngineError(
+      "OUTCOME_UNKNOWN",
+      "the leader changed after the write was proposed, and this node is still catching up; " +
+        "the write may have taken effect, so read before retrying",
+    );
+    const before = this.gauge.count;
+    this.#failAccepted(error);
+    this.outcomes.proposalsUnknown += before - this.gauge.count;
+  }
+
   /** Fails overdue writes. Queued ones have no effect; proposed ones may still apply. */
   expire(nowMs: number): void {
     this.expireQueued(nowMs);
@@ -244,9 +261,7 @@ export class ProposalQueue<Result> {
     }
     for (const batch of this.#asked.values()) failFrom(batch, 0, proposed);
     this.#asked.clear();
-    for (let batch = this.#accepted.shift(); batch !== undefined; batch = this.#accepted.shift()) {
-      failFrom(batch, batch.next, proposed);
-    }
+    this.#failAccepted(proposed);
   }
 
   /** Returns the promises of all pending writes. */
@@ -267,6 +282,12 @@ export class ProposalQueue<Result> {
       for (const waiter of waiters) if (waiter.deadlineMs !== NEVER_DROPPED) waiter.fail(error);
     }
     this.#queued.retain(({ waiters }) => waiters.some(isOpen));
+  }
+
+  #failAccepted(error: Error): void {
+    for (let batch = this.#accepted.shift(); batch !== undefined; batch = this.#accepted.shift()) {
+      failFrom(batch, batch.next, error);
+    }
   }
 
   #hasRoom(batch: ProposalBatch<Result>, bytes: number): boolean {

@@ -1,0 +1,48 @@
+import type { RaftNode, StateMachine } from "@d-engine/core";
+import type { ProposalQueue } from "./proposal-queue.js";
+
+interface Progress {
+  readonly node: Pick<RaftNode, "leaderId" | "isLeader" | "commitIndex">;
+  readonly stateMachine: Pick<StateMachine<unknown>, "lastApplied">;
+}
+
+type Proposals = Pick<ProposalQueue<unknown>, "hasAccepted" | "abandon">;
+
+/** The first entries from a new leader normally arrive within a round trip. */
+const waitMsMax = 2_000;
+/** A block of this thread must not use up the wait. */
+const tickMsMax = 500;
+
+/**
+ * Gives up the writes of a former leader that needs long to catch up, as with a snapshot. A session can
+ * then ask the new leader for their outcomes. Until it does, its later writes wait (rule: current-or-client).
+ */
+export class StrandedWrites {
+  readonly #progress: Progress;
+  readonly #proposals: Proposals;
+  #waitedMs = 0;
+  #lastTickMs: number | undefined;
+
+  constructor(progress: Progress, proposals: Proposals) {
+    this.#progress = progress;
+    this.#proposals = proposals;
+  }
+
+  tick(nowMs: number): void {
+    if (!this.#isStranded) {
+      this.#waitedMs = 0;
+      this.#lastTickMs = undefined;
+      return;
+    }
+    this.#waitedMs += Math.min(nowMs - (this.#lastTickMs ?? nowMs), tickMsMax);
+    this.#lastTickMs = nowMs;
+    if (this.#waitedMs >= waitMsMax) this.#proposals.abandon();
+  }
+
+  get #isStranded(): boolean {
+    const { node, stateMachine } = this.#progress;
+    if (!this.#proposals.hasAccepted || node.isLeader || node.leaderId === undefined) return false;
+    // Entries that are committed here will soon show the outcomes.
+    return stateMachine.lastApplied >= node.commitIndex;
+  }
+}
