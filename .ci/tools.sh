@@ -118,25 +118,13 @@ debian_tools() {
   tools_for "interop with Go" has_go_grpc golang-google-grpc-dev golang-google-protobuf-dev
 }
 install_tools() {
-  await debian && etcd_reference && dbos && from_conda "backups to a real S3 server" minio minio-server &&
-    on_node 24 true
+  await debian && etcd_reference && dbos && from_conda "backups to a real S3 server" minio minio-server
 }
 
 # Usage: with_program PROGRAM COMMAND…  Skips the command if the program is missing.
 with_program() {
   command -v "$1" > /dev/null || skip_step "needs $1" || return
   "${@:2}"
-}
-
-# Usage: on_node MAJOR COMMAND…  Runs the command with that Node.js first on PATH.
-on_node() {
-  local binary
-  binary=$(node --input-type=module --eval '
-    import { nodeBinary } from "./tools/checks/packages/node-binary.mjs";
-    console.log(await nodeBinary(process.cwd(), Number(process.argv[1])));
-  ' "$1") || return
-  echo "on Node.js $("$binary" --version)"
-  PATH=$(dirname "$binary"):$PATH "${@:2}"
 }
 
 lint_workflow() {

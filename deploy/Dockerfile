@@ -1,14 +1,14 @@
 # Builds the image of a d-engine node from this checkout:
 #
 #   docker build -f deploy/Dockerfile -t d-engine .
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /src
 COPY . .
 RUN npm ci
 RUN mkdir /archives && npm pack --pack-destination /archives
 RUN npm install --prefix /opt/d-engine --no-audit --no-fund /archives/*.tgz
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /opt/d-engine /opt/d-engine
 RUN ln -s /opt/d-engine/node_modules/.bin/d-engine /usr/local/bin/d-engine
 # A new named volume inherits the owner of its mount point. Without these directories, it would belong to root.

@@ -79,7 +79,7 @@ describe.concurrent("examples/uploads", () => {
     };
     const pagesOf = async (user: string) => {
       const pages: Page["entries"][] = [];
-      for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+      for (let cursor: string | undefined = ""; cursor !== undefined;) {
         const page: Page = JSON.parse((await insist("/uploads", { user, cursor })).text);
         pages.push(page.entries);
         cursor = page.nextCursor;

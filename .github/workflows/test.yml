@@ -15,21 +15,20 @@ concurrency:
 
 jobs:
   systems:
-    name: ${{ matrix.os }}, Node.js ${{ matrix.node }}
+    name: ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [22, 24, 26]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm test
       # Locks, sockets and takeovers differ most between systems.
@@ -47,7 +46,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       # As root, the script installs the tools that tests need, and can mount small disks.
       - run: sudo env "PATH=$PATH" bash .ci/run

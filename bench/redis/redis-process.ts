@@ -95,7 +95,7 @@ async function rounds(durationMs: number, send: () => void): Promise<number[]> {
 
 async function timesOf(durationMs: number, work: () => Promise<void>): Promise<number[]> {
   const times: number[] = [];
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     const startMs = performance.now();
     await work();
     times.push(performance.now() - startMs);

@@ -90,7 +90,7 @@ export class RemoteCallers implements Remote {
 }
 
 async function receiveEvents(watch: Watch, events: number): Promise<void> {
-  for (let heard = 0; heard < events; ) {
+  for (let heard = 0; heard < events;) {
     const { value: batch } = await watch.next();
     if (batch === undefined) throw new Error(`a watch ended after ${heard} of ${events} events`);
     heard += batch.events.length;

@@ -18,7 +18,7 @@ try {
   console.log(`config/rate = ${await client.getString("config/rate")}`);
 
   // A counter that is safe across processes: read it, add one, and write if unchanged.
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     const before = await client.getString("runs");
     const runs = Number(before ?? 0) + 1;
     done = await client.compareAndSwap("runs", before, String(runs));

@@ -88,7 +88,7 @@ function filesBelow(directory) {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((found) => found.isFile())
-    .map((found) => relative(directory, join(found.parentPath ?? found.path, found.name)));
+    .map((found) => relative(directory, join(found.parentPath, found.name)));
 }
 
 /** Thrown instead of exiting, so that the scratch folder is always removed. */

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { seed } from "./seed.js";
 
 // fast-check reports its seed only if a property fails. With the run's seed, a failed assertion

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, vi } from "vitest";
 
 export const minuteMs = 60_000;
@@ -53,7 +53,7 @@ export async function expectSameResults<Subject, Settings>({
 }: Comparison<Subject, Settings>): Promise<void> {
   const pauses = fc.constantFrom(minuteMs / 2, minuteMs, 10 * minuteMs);
   const steps = fc.array(fc.oneof(pauses, ...operations), { minLength: 30, maxLength: 30 });
-  const property = fc.asyncProperty(settings, steps, async (given, steps) => {
+  const property = fc.property(settings, steps, async (given, steps) => {
     const [adapter, counterpart] = create(given);
     for (const step of steps) {
       if (typeof step === "number") await wait(step);

@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import { ChannelPort } from "@d-engine/client/internal";
 import { channel } from "@d-engine/coordination";
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Server } from "socket.io";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
@@ -114,11 +114,11 @@ describe("createAdapter", () => {
 describe("a message", () => {
   const again = (message: object) => decodeMessage(encodeMessage(message));
 
-  it("keeps its JSON and binary values, whatever its strings look like", () => {
+  it("keeps its JSON and binary values, whatever its strings look like", async () => {
     const text = fc.constantFrom("\0", "\x000,1", "\0\0", "\\u0000", "\ud800", "");
     const bytes = fc.uint8Array().map((array) => Buffer.from(array));
     const values = [text, bytes, fc.nat(), fc.constant(null)];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.object({ key: text, values }), (message) => {
         expect(again(message)).toEqual(message);
       }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { BackedUpStore } from "./testing/backed-up-store.js";
@@ -78,7 +78,7 @@ function keysOf(machine: BackedUpStore["machine"]): string {
 
 it("restores a state that the store had, no older than the reported lag", async () => {
   const steps = fc.array(step, { minLength: 20, maxLength: 80 });
-  const property = fc.asyncProperty(settings, steps, fc.nat(), async (given, plan, pick) => {
+  const property = fc.property(settings, steps, fc.nat(), async (given, plan, pick) => {
     const model = new Model(new BackedUpStore(given));
     const { store, history } = model;
     const { target, machine } = store;

@@ -1,6 +1,6 @@
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { recordChoice } from "./catalog/line-records.js";
@@ -336,7 +336,7 @@ function exampleOf(text: string) {
 
 it("after each event of an operator's history, a restore has the right data or names the choice", async () => {
   const events = fc.array(event, { minLength: 1, maxLength: 50, size: "max" });
-  const property = fc.asyncProperty(settings, events, async (given, history) => {
+  const property = fc.property(settings, events, async (given, history) => {
     const operator = new Operator(given);
     await operator.run("write", 0, 0);
     for (const { kind, pick, skewMs } of history) {

@@ -2,7 +2,7 @@ import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from 
 import { freePort } from "@d-engine/harness";
 import { client, cluster } from "@d-engine/proto";
 import { nodeClock } from "@d-engine/storage";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { MemberServices } from "../../node/src/services/member-services.js";
 import { GRPC_LIMITS } from "../../server/src/wire/limits.js";
@@ -41,7 +41,7 @@ describe("calls over an operation stream and unary calls", () => {
 
   it("return the same results for any sequence of operations", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyCall, { minLength: 1, maxLength: 15 }), async (calls) => {
+      fc.property(fc.array(anyCall, { minLength: 1, maxLength: 15 }), async (calls) => {
         const [bySession, byItself] = clients as [RemoteClient, RemoteClient];
         for (const { run } of calls) {
           const [ours, theirs] = await Promise.all([ended(run(bySession)), ended(run(byItself))]);

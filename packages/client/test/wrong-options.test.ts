@@ -86,7 +86,7 @@ const kinds: Readonly<Record<string, () => EngineClient>> = {
 /** Lists an object's methods, including inherited ones. */
 function methodsOf(object: object): string[] {
   const names = new Set<string>();
-  for (let at = Object.getPrototypeOf(object); at !== Object.prototype; ) {
+  for (let at = Object.getPrototypeOf(object); at !== Object.prototype;) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
       if (typeof value === "function") names.add(name);
     }

@@ -1,5 +1,5 @@
 import { client, create, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { encodeReadSuccess, encodeWriteSuccess } from "./client-success-encoder.js";
 import { Slab } from "./slab.js";
@@ -13,14 +13,14 @@ function generated(successResult: client.ClientResponse["successResult"]): Uint8
   return toBinary(client.ClientResponseSchema, response);
 }
 
-it("encodes a write response like the generated code", () => {
+it("encodes a write response like the generated code", async () => {
   const success = fc.record({
     succeeded: fc.boolean(),
     revision: fc.oneof(fc.nat(1), fc.maxSafeNat()),
     existed: fc.boolean(),
     detail: fc.option(fewBytes, { nil: undefined }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(success, (written) => {
       const { revision, detail = new Uint8Array(0), ...flags } = written;
       const fields = { ...flags, detail, revision: BigInt(revision) };
@@ -30,9 +30,9 @@ it("encodes a write response like the generated code", () => {
   );
 });
 
-it("encodes a read response like the generated code, omitting missing keys", () => {
+it("encodes a read response like the generated code, omitting missing keys", async () => {
   const found = fc.array(fc.tuple(fewBytes, fc.option(fewBytes, { nil: undefined })));
-  fc.assert(
+  await fc.assert(
     fc.property(found, (pairs) => {
       const results = pairs.flatMap(([key, value]) =>
         value === undefined ? [] : [{ key, value }],

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { encodeEnqueue } from "./enqueue-encoder.js";
 import { stringToKey } from "./key-string.js";
@@ -12,8 +12,8 @@ const none = new Uint8Array(0);
 const text = fc.string({ unit: "grapheme-ascii", minLength: 1, maxLength: 200, size: "max" });
 const lease = fc.integer({ min: 1, max: 2 ** 52 });
 
-it("encodes the transaction that joins a queue like the general encoder", () => {
-  fc.assert(
+it("encodes the transaction that joins a queue like the general encoder", async () => {
+  await fc.assert(
     fc.property(text, text, lease, text, (unless, key, lease, name) => {
       const absent = { target: "createRevision", result: "equal", number: 0, value: none } as const;
       const queue = { key: stringToKey(`${name}/`), rangeEnd: stringToKey(`${name}0`) };

@@ -1,5 +1,5 @@
 import { InvariantViolation } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyToString, stringToKey } from "./key-string.js";
 
@@ -19,9 +19,9 @@ describe("keyToString and stringToKey", () => {
     expect(keyToString(key, 3, 3 + length)).toBe(keyToString(key.slice(3, 3 + length)));
   });
 
-  it("preserve byte order", () => {
+  it("preserve byte order", async () => {
     const key = fc.uint8Array({ maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         const [left, right] = [keyToString(a), keyToString(b)];
         const order = left < right ? -1 : left > right ? 1 : 0;

@@ -110,10 +110,7 @@ function readLeaseResult(reader: Reader, lease: LeaseResultDraft): void {
 }
 
 type OperationResultDraft =
-  | { readonly kind: "put" }
-  | DeletedResult
-  | RangeResultDraft
-  | TxnResultDraft;
+  { readonly kind: "put" } | DeletedResult | RangeResultDraft | TxnResultDraft;
 
 function readOperationResult(reader: Reader, depth: number): TxnOperationResult {
   let result: OperationResultDraft | undefined;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CodecError } from "./codec-error.js";
 import { LOCAL_PREFACE, LocalFrameReader, LocalFrameWriter } from "./local-frames.js";
@@ -53,13 +53,13 @@ describe("local frames", () => {
       expectDecoded(framesOf([0, 1, 0, 40, 0]), chunkBytes);
   });
 
-  it("survive any mix of sizes", () => {
+  it("survive any mix of sizes", async () => {
     const size = fc.oneof(fc.nat(30), fc.integer({ min: 16_380, max: 16_390 }), fc.nat(150_000));
     const chunkBytes = fc.integer({ min: 100, max: 70_000 });
     const property = fc.property(fc.array(size), chunkBytes, (sizes, bytes) =>
       expectDecoded(framesOf(sizes), bytes),
     );
-    fc.assert(property, { numRuns: 40 });
+    await fc.assert(property, { numRuns: 40 });
   });
 
   it("are refused by their header if they are too large", () => {

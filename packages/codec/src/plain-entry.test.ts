@@ -1,5 +1,5 @@
 import type { Entry } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeEntry } from "./entry-decoder.js";
 import { encodeEntry } from "./entry-encoder.js";
@@ -17,8 +17,8 @@ const commandEntries = fc
   );
 
 describe("plainEntry", () => {
-  it("decodes a command entry in the middle of a buffer", () => {
-    fc.assert(
+  it("decodes a command entry in the middle of a buffer", async () => {
+    await fc.assert(
       fc.property(commandEntries, (entry) => {
         const bytes = Uint8Array.of(0x08, ...encodeEntry(entry), 0x12);
         expect(plainEntry(bytes, 1, bytes.length - 1)).toEqual(entry);
@@ -26,9 +26,9 @@ describe("plainEntry", () => {
     );
   });
 
-  it("agrees with decodeEntry on any corrupt or truncated input that it accepts", () => {
+  it("agrees with decodeEntry on any corrupt or truncated input that it accepts", async () => {
     const damage = fc.tuple(fc.nat(24), fc.nat(255), fc.nat(3));
-    fc.assert(
+    await fc.assert(
       fc.property(commandEntries, damage, (entry, [at, byte, cut]) => {
         const bytes = encodeEntry(entry);
         bytes[at % bytes.length] = byte;

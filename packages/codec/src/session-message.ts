@@ -10,11 +10,7 @@ export interface SessionRequest {
 
 /** A client's operation. The decoded form adds `none` for operations from a newer version. */
 export type SessionOperation =
-  | SessionWrite
-  | SessionRead
-  | SessionScan
-  | SessionQuery
-  | SessionCancel;
+  SessionWrite | SessionRead | SessionScan | SessionQuery | SessionCancel;
 export type DecodedSessionOperation = SessionOperation | SessionUnknown;
 
 interface Identified {
@@ -84,11 +80,7 @@ export interface SessionWindow {
 
 /** The result of one operation. `more` is true if another part of the result follows. */
 export type SessionResult =
-  | SessionWriteResult
-  | SessionReadResult
-  | SessionScanResult
-  | SessionQueryResult
-  | SessionFailure;
+  SessionWriteResult | SessionReadResult | SessionScanResult | SessionQueryResult | SessionFailure;
 export type DecodedSessionResult = SessionResult | { readonly kind: "none"; readonly id: number };
 
 export interface SessionWriteResult {

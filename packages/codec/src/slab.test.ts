@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Slab } from "./slab.js";
 
@@ -10,8 +10,8 @@ describe("Slab", () => {
     expect(slab.copy(Uint8Array.of(2))).toEqual(Uint8Array.of(2));
   });
 
-  it("returns zeroed slices that never overlap", () => {
-    fc.assert(
+  it("returns zeroed slices that never overlap", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 100 }), { maxLength: 60 }), (sizes) => {
         const slab = new Slab(256);
         const pieces = sizes.map((size, i) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CodecError } from "./codec-error.js";
 import { bytesToUtf8, utf8Size, utf8ToBytes } from "./utf8.js";
@@ -6,8 +6,8 @@ import { bytesToUtf8, utf8Size, utf8ToBytes } from "./utf8.js";
 const platform = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 describe("utf8ToBytes and bytesToUtf8", () => {
-  it("match TextEncoder and round-trip any string", () => {
-    fc.assert(
+  it("match TextEncoder and round-trip any string", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 200 }), (text) => {
         const bytes = utf8ToBytes(text);
         expect(bytes).toEqual(new TextEncoder().encode(text));
@@ -33,12 +33,12 @@ describe("utf8ToBytes and bytesToUtf8", () => {
     },
   );
 
-  it("agree with TextDecoder on which bytes are valid UTF-8", () => {
+  it("agree with TextDecoder on which bytes are valid UTF-8", async () => {
     const lead = fc.constantFrom(0x00, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef);
     const far = fc.constantFrom(0xf0, 0xf4, 0xf5, 0xff, 0x8f, 0x90, 0x9f, 0xa0);
     const byte = fc.oneof(lead, far, fc.nat({ max: 255 }));
     const some = fc.array(byte, { maxLength: 8 }).map((bytes) => Uint8Array.from(bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(some, (bytes) => {
         expect(attempt(() => bytesToUtf8(bytes))).toBe(attempt(() => platform.decode(bytes)));
       }),

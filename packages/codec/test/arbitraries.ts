@@ -11,7 +11,7 @@ import type {
   Payload,
   Term,
 } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /**
  * Arbitraries for the core's types, biased toward varint length boundaries and empty or absent

@@ -1,5 +1,5 @@
 import { create, fromBinary, kvCommand, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   ChannelRequestSchema,
@@ -41,7 +41,7 @@ function widened(value) {
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, widened(one)]));
 }
 
-it("encodes and decodes a request as the generated code does", () => {
+it("encodes and decodes a request as the generated code does", async () => {
   const requests = fc.record({
     action: fc.constantFrom(...actions),
     link: number,
@@ -51,7 +51,7 @@ it("encodes and decodes a request as the generated code does", () => {
     unsubscribe: fc.array(number),
     waitMs: number,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, (request) => {
       const action = actions.indexOf(request.action);
       const generated = create(ChannelRequestSchema, { ...widened(request), action });
@@ -61,14 +61,14 @@ it("encodes and decodes a request as the generated code does", () => {
   );
 });
 
-it("encodes and decodes a response as the generated code does", () => {
+it("encodes and decodes a response as the generated code does", async () => {
   const event = fc.oneof(
     fc.record({ kind: fc.constant("message"), message }),
     fc.record({ kind: fc.constantFrom("subscribed", "denied", "full"), id: number }),
   );
   const numbers = fc.array(number);
   const fields = { link: number, reached: numbers, denied: numbers, events: fc.array(event) };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record(fields), (response) => {
       const events = response.events.map(({ kind, id, message }) => {
         return { event: { case: kind, value: message ?? id } };

@@ -6,7 +6,7 @@ import {
   type NodeId,
 } from "@d-engine/core";
 import { create, fromBinary, systemSnapshot, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CodecError, decodeConfigurationRecord, encodeConfigurationRecord } from "../src/index.js";
 import * as arbitrary from "./arbitraries.js";
@@ -76,8 +76,8 @@ const one: MembershipConfiguration = {
 };
 
 describe("the snapshot configuration record codec", () => {
-  it("matches the generated encoder and round-trips", () => {
-    fc.assert(
+  it("matches the generated encoder and round-trips", async () => {
+    await fc.assert(
       fc.property(configurations, (configuration) => {
         const bytes = encodeConfigurationRecord(configuration);
         expect(bytes).toEqual(generated(configuration));
@@ -124,12 +124,12 @@ describe("the snapshot configuration record codec", () => {
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
-  it("decodes or cleanly rejects arbitrary bytes", () => {
+  it("decodes or cleanly rejects arbitrary bytes", async () => {
     const inputs = fc.oneof(
       wildBytes(systemSnapshot.ConfigurationSchema),
       damaged(configurations.map(encodeConfigurationRecord)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, (bytes) => {
         const error = thrownBy(() => {
           const configuration = decodeConfigurationRecord(bytes);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EXCHANGE_ACTIONS, EXCHANGE_STOPS } from "../src/exchange.js";
 import { keyToString, stringToKey } from "../src/index.js";
 import type { ExchangeCommand, ExchangeResult } from "../src/internal.js";

@@ -1,7 +1,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import { isEngineError } from "@d-engine/core";
 import { kvCommand as kv } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   CodecError,
@@ -73,8 +73,8 @@ const messages: readonly Message[] = [
 ];
 
 describe("kv.v1 messages match the generated encoder and round-trip", () => {
-  it.each(messages)("$name", (message) => {
-    fc.assert(
+  it.each(messages)("$name", async (message) => {
+    await fc.assert(
       fc.property(message.value, (value) => {
         const bytes = message.encode(value as never);
         expect(bytes).toEqual(message.generated(value as never));
@@ -90,10 +90,10 @@ describe("kv.v1 decoders agree with the generated code on noncanonical and corru
     expect(decode(Uint8Array.of(0x5a, 4, 0x08, 0, 0x10, 0))).toStrictEqual({ kind: "begin" });
   });
 
-  it.each(messages)("$name", ({ schema, value, encode, decode, expected }) => {
+  it.each(messages)("$name", async ({ schema, value, encode, decode, expected }) => {
     let accepted = 0;
     const inputs = fc.oneof(wildBytes(schema), damaged(encodings(value, encode)));
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, (input) => {
         const outcome = outcomeOf(() => decode(input));
         if (outcome !== "refused") accepted++;
@@ -105,19 +105,22 @@ describe("kv.v1 decoders agree with the generated code on noncanonical and corru
     expect(accepted).toBeGreaterThan(30);
   });
 
-  it.each(messages)("$name never reads past the view it is given", ({ value, encode, decode }) => {
-    fc.assert(
-      fc.property(damaged(encodings(value, encode)), (input) => {
-        const padded = new Uint8Array(input.length + 40).fill(1);
-        padded.set(input, 20);
-        const view = padded.subarray(20, 20 + input.length);
-        expect(outcomeOf(() => decode(view))).toEqual(outcomeOf(() => decode(input)));
-      }),
-    );
-  });
+  it.each(messages)(
+    "$name never reads past the view it is given",
+    async ({ value, encode, decode }) => {
+      await fc.assert(
+        fc.property(damaged(encodings(value, encode)), (input) => {
+          const padded = new Uint8Array(input.length + 40).fill(1);
+          padded.set(input, 20);
+          const view = padded.subarray(20, 20 + input.length);
+          expect(outcomeOf(() => decode(view))).toEqual(outcomeOf(() => decode(input)));
+        }),
+      );
+    },
+  );
 
-  it.each(messages)("$name throws only documented errors", ({ schema, decode }) => {
-    fc.assert(
+  it.each(messages)("$name throws only documented errors", async ({ schema, decode }) => {
+    await fc.assert(
       fc.property(wildBytes(schema), (input) => {
         try {
           decode(input);

@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { client, common, fromBinary, replication } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import {
@@ -37,8 +37,8 @@ import { damaged, wildBytes } from "./wild-bytes.js";
 import { writeCommand } from "./write-command-arbitrary.js";
 
 describe("encoders match the generated code and round-trip", () => {
-  it("Entry", () => {
-    fc.assert(
+  it("Entry", async () => {
+    await fc.assert(
       fc.property(arbitrary.entry, (entry) => {
         const bytes = encodeEntry(entry);
         expect(bytes).toEqual(generated.generatedEntry(entry));
@@ -49,8 +49,8 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("for several entries appended to a growing writer", () => {
-    fc.assert(
+  it("for several entries appended to a growing writer", async () => {
+    await fc.assert(
       fc.property(fc.array(arbitrary.entry, { maxLength: 5 }), (entries) => {
         const writer = new Writer(new Uint8Array(1));
         for (const entry of entries) writeEntry(writer, entry);
@@ -60,8 +60,8 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("EntryPayload", () => {
-    fc.assert(
+  it("EntryPayload", async () => {
+    await fc.assert(
       fc.property(arbitrary.payload, (payload) => {
         const bytes = encodePayload(payload);
         expect(bytes).toEqual(generated.generatedPayload(payload));
@@ -70,8 +70,8 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("AppendEntriesRequest", () => {
-    fc.assert(
+  it("AppendEntriesRequest", async () => {
+    await fc.assert(
       fc.property(arbitrary.appendEntries, (request) => {
         const bytes = encodeAppendEntriesRequest(request);
         expect(bytes).toEqual(generated.generatedAppendEntriesRequest(request));
@@ -80,8 +80,8 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("AppendEntriesResponse", () => {
-    fc.assert(
+  it("AppendEntriesResponse", async () => {
+    await fc.assert(
       fc.property(arbitrary.nodeId, arbitrary.appendEntriesResponse, (nodeId, response) => {
         const bytes = encodeAppendEntriesResponse(nodeId, response);
         expect(bytes).toEqual(generated.generatedAppendEntriesResponse(nodeId, response));
@@ -90,9 +90,9 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("WriteCommand", () => {
+  it("WriteCommand", async () => {
     const slab = new Slab();
-    fc.assert(
+    await fc.assert(
       fc.property(writeCommand, (command) => {
         const bytes = encodeWriteCommand(slab, command);
         expect(bytes).toEqual(generated.generatedWriteCommand(command));
@@ -101,9 +101,9 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("for a WriteCommand with a trailing timestamp", () => {
+  it("for a WriteCommand with a trailing timestamp", async () => {
     const slab = new Slab();
-    fc.assert(
+    await fc.assert(
       fc.property(writeCommand, arbitrary.uint64, (command, stampMs) => {
         const plain = encodeWriteCommand(slab, command);
         const stamped = appendStamp(slab, plain, stampMs);
@@ -211,11 +211,11 @@ function expectedOutcome(decoder: Decoder, bytes: Uint8Array): Outcome {
 }
 
 describe("decoders agree with the generated code on noncanonical and corrupt input", () => {
-  it.each(decoders)("$name", (decoder) => {
+  it.each(decoders)("$name", async (decoder) => {
     let accepted = 0;
     const runs = repeats(1500);
     const damagedOrWild = fc.oneof(wildBytes(decoder.schema), damaged(decoder.encoded));
-    fc.assert(
+    await fc.assert(
       fc.property(damagedOrWild, (bytes) => {
         const outcome = outcomeOf(() => decoder.decode(bytes));
         if ("value" in outcome) accepted++;
@@ -227,8 +227,8 @@ describe("decoders agree with the generated code on noncanonical and corrupt inp
     expect(accepted).toBeGreaterThan(runs / 50);
   });
 
-  it.each(decoders)("for $name truncated at every length", (decoder) => {
-    fc.assert(
+  it.each(decoders)("for $name truncated at every length", async (decoder) => {
+    await fc.assert(
       fc.property(decoder.encoded, (bytes) => {
         for (let length = 0; length < bytes.length; length++) {
           const cut = bytes.slice(0, length);
@@ -240,8 +240,8 @@ describe("decoders agree with the generated code on noncanonical and corrupt inp
     );
   });
 
-  it.each(decoders)("$name never reads past the view it is given", (decoder) => {
-    fc.assert(
+  it.each(decoders)("$name never reads past the view it is given", async (decoder) => {
+    await fc.assert(
       fc.property(damaged(decoder.encoded), (bytes) => {
         const padded = new Uint8Array(bytes.length + 40).fill(1);
         padded.set(bytes, 20);

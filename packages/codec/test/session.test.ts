@@ -1,5 +1,5 @@
 import { create, fromBinary, type MessageInitShape, session, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type DecodedSessionOperation,
@@ -95,8 +95,8 @@ const response = fc.record({
 });
 
 describe("session messages match the generated encoder and round-trip", () => {
-  it("for SessionRequest, including the computed size of each operation", () => {
-    fc.assert(
+  it("for SessionRequest, including the computed size of each operation", async () => {
+    await fc.assert(
       fc.property(request, (given) => {
         const encoded = encodeSessionRequest(given);
         expect(encoded).toEqual(generatedRequest(given));
@@ -107,8 +107,8 @@ describe("session messages match the generated encoder and round-trip", () => {
     );
   });
 
-  it("for SessionResponse", () => {
-    fc.assert(
+  it("for SessionResponse", async () => {
+    await fc.assert(
       fc.property(response, (given) => {
         const encoded = encodeSessionResponse(given);
         expect(encoded).toEqual(generatedResponse(given));
@@ -117,8 +117,8 @@ describe("session messages match the generated encoder and round-trip", () => {
     );
   });
 
-  it("for a result, which grows by the computed size of each value and entry", () => {
-    fc.assert(
+  it("for a result, which grows by the computed size of each value and entry", async () => {
+    await fc.assert(
       fc.property(fc.array(bytes, { minLength: 20, maxLength: 40 }), (values) => {
         const empty = { kind: "read", id: 1, more: false, values: [] } as const;
         const grown = sessionResultSize({ ...empty, values });
@@ -158,12 +158,12 @@ const decoders = [
 ];
 
 describe("session decoders agree with the generated code on noncanonical and corrupt input", () => {
-  it.each(decoders)("$name", ({ schema, encoded, decode, expected }) => {
+  it.each(decoders)("$name", async ({ schema, encoded, decode, expected }) => {
     let accepted = 0;
     const inputs = fc.oneof(wildBytes(schema), damaged(encoded));
     const expectedOutcome = (input: Uint8Array) =>
       isWellFormed(schema, input) ? outcomeOf(() => expected(input)) : "refused";
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, (input) => {
         const outcome = outcomeOf(() => decode(input));
         if (outcome !== "refused") accepted++;
@@ -175,8 +175,8 @@ describe("session decoders agree with the generated code on noncanonical and cor
     expect(accepted).toBeGreaterThan(30);
   });
 
-  it.each(decoders)("$name never reads past the view it is given", ({ encoded, decode }) => {
-    fc.assert(
+  it.each(decoders)("$name never reads past the view it is given", async ({ encoded, decode }) => {
+    await fc.assert(
       fc.property(damaged(encoded), (input) => {
         const padded = new Uint8Array(input.length + 40).fill(1);
         padded.set(input, 20);

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { isEngineError, type LogId, type NodeId, type SnapshotRecord } from "@d-engine/core";
 import { common, create, fromBinary, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import {
@@ -100,8 +100,8 @@ const sample: Snapshot = {
 };
 
 describe("a snapshot file", () => {
-  it("matches the generated encoder and is readable by the generated decoder", () => {
-    fc.assert(
+  it("matches the generated encoder and is readable by the generated decoder", async () => {
+    await fc.assert(
       fc.property(snapshots, (snapshot) => {
         const bytes = encoded(snapshot);
         expect(bytes).toEqual(generated(snapshot));
@@ -111,8 +111,8 @@ describe("a snapshot file", () => {
     );
   });
 
-  it("decodes when split at arbitrary offsets", () => {
-    fc.assert(
+  it("decodes when split at arbitrary offsets", async () => {
+    await fc.assert(
       fc.property(snapshots, fc.array(fc.nat(), { maxLength: 30 }), (snapshot, cuts) => {
         expect(decoded(pieces(generated(snapshot), cuts))).toEqual(snapshot);
       }),
@@ -268,14 +268,14 @@ describe("SnapshotDecoder", () => {
     expect(() => decoder.end()).toThrow(CodecError);
   });
 
-  it("decodes or cleanly rejects arbitrary bytes", () => {
+  it("decodes or cleanly rejects arbitrary bytes", async () => {
     const inputs = fc.oneof(
       wildBytes(common.SnapshotSchema),
       damaged(snapshots.map(encoded)),
       fc.uint8Array({ maxLength: 60 }),
     );
     let read = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, fc.array(fc.nat(), { maxLength: 5 }), (bytes, cuts) => {
         const whole = outcome([bytes.slice()]);
         expect(outcome(pieces(bytes, cuts))).toEqual(whole);

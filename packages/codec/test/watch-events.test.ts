@@ -1,5 +1,5 @@
 import { create, fromBinary, kvCommand, kvService, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   decodeWatchAnswers,
@@ -58,8 +58,8 @@ function generated(id: number, list: readonly WatchedChange[], revision: number)
 }
 
 describe("watch stream responses", () => {
-  it("match the generated encoder byte for byte", () => {
-    fc.assert(
+  it("match the generated encoder byte for byte", async () => {
+    await fc.assert(
       fc.property(number, changes, number, (id, list, revision) => {
         const answer = encodeWatchAnswer(id, encodeWatchEvents(list, revision));
         const expected = generated(id, list, revision);
@@ -68,9 +68,9 @@ describe("watch stream responses", () => {
     );
   });
 
-  it("are batched into one message in order", () => {
+  it("are batched into one message in order", async () => {
     const one = fc.tuple(number, changes, number);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(one, { minLength: 1, maxLength: 4 }), (list) => {
         const answers = list.map(([id, events, revision]) => generated(id, events, revision));
         const schema = kvService.WatchStreamResponseSchema;
@@ -81,9 +81,9 @@ describe("watch stream responses", () => {
     );
   });
 
-  it("round-trip without retaining the input", () => {
+  it("round-trip without retaining the input", async () => {
     const one = fc.tuple(number, changes, number);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(one, { minLength: 1, maxLength: 4 }), (list) => {
         const answers = list.map(([id, events, revision]) =>
           encodeWatchAnswer(id, encodeWatchEvents(events, revision)),
@@ -98,7 +98,7 @@ describe("watch stream responses", () => {
     );
   });
 
-  it("decode to the same values as the generated decoder returns, for every response type", () => {
+  it("decode to the same values as the generated decoder returns, for every response type", async () => {
     const { WatchStreamResponseSchema: schema } = kvService;
     const big = number.map(BigInt);
     const response = fc.oneof(
@@ -113,7 +113,7 @@ describe("watch stream responses", () => {
         }),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(big, response, (id, said) => {
         const body = toBinary(schema, create(schema, { id, response: said as never }));
         const [answer] = decodeWatchAnswers(body, new Slab());

@@ -1,5 +1,5 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /**
  * Generates noncanonical encodings of `schema`: fields in any order and number, wrong wire types,

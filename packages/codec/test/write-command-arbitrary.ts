@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { WriteCommand } from "../src/index.js";
 import { bytes } from "./arbitraries.js";
 import { identity, kvCommand, put, sessionMark } from "./kv-arbitraries.js";

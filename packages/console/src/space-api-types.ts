@@ -21,12 +21,7 @@ export interface SpaceAnswer {
 }
 
 export type DirectoryPart =
-  | "liveBytes"
-  | "historyBytes"
-  | "logBytes"
-  | "snapshotBytes"
-  | "spareBytes"
-  | "otherBytes";
+  "liveBytes" | "historyBytes" | "logBytes" | "snapshotBytes" | "spareBytes" | "otherBytes";
 
 export interface SizeEntry {
   readonly keys: number;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { MemberEntry } from "../src/api-types.js";
 import {
@@ -19,8 +19,8 @@ import { timeAxis } from "../web/time-axis.js";
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 
 describe("the page's key and value formatting", () => {
-  it("round-trips bytes through base64", () => {
-    fc.assert(
+  it("round-trips bytes through base64", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (given) => {
         expect(fromBase64(toBase64(given))).toEqual(new Uint8Array(given));
       }),
@@ -74,8 +74,8 @@ describe("the page's JSON view", () => {
     ]);
   });
 
-  it("indents like JSON.stringify, and parses to the stored value", () => {
-    fc.assert(
+  it("indents like JSON.stringify, and parses to the stored value", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue()), (value) => {
         expect(asJson(Buffer.from(JSON.stringify(value)))).toBe(JSON.stringify(value, null, 2));
       }),
@@ -130,9 +130,9 @@ describe("hidden characters on the page", () => {
     for (const one of shown) expect(one).toContain(`a\\u${hex}b`);
   });
 
-  it.each(Object.entries(views))("never shows two texts alike as a %s", (_, view) => {
+  it.each(Object.entries(views))("never shows two texts alike as a %s", async (_, view) => {
     const seen = new Map<string | undefined, string>();
-    for (const text of fc.sample(tricky, { numRuns: 5_000, seed: 1 })) {
+    for (const text of await fc.sample(tricky, { numRuns: 5_000, seed: 1 })) {
       const shown = view(text);
       if (shown !== undefined) expect(seen.get(shown) ?? text).toBe(text);
       seen.set(shown, text);
@@ -149,8 +149,8 @@ describe("hidden characters on the page", () => {
     expect(views.text(text)).toBe(text);
   });
 
-  it("restores edited text exactly, and refuses an invalid escape", () => {
-    fc.assert(fc.property(tricky, (text) => unescaped(escaped(text)) === text));
+  it("restores edited text exactly, and refuses an invalid escape", async () => {
+    await fc.assert(fc.property(tricky, (text) => unescaped(escaped(text)) === text));
     for (const text of ["a\\", "\\u20", "\\ud800", "\\u{110000}"])
       expect(unescaped(text)).toBeUndefined();
   });

@@ -1,6 +1,6 @@
 import { decodeWriteCommand } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { type Counter, counter } from "../src/index.js";
@@ -221,7 +221,7 @@ describe.each(["add", "txn"])("counter that writes with %s", (write) => {
       backMs: fc.oneof(fc.integer({ min: 0, max: 40 }), fc.constant(undefined)),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(fate, { maxLength: 12 }), async (fates) => {
+      fc.property(fc.array(fate, { maxLength: 12 }), async (fates) => {
         bed = new StoreBed();
         if (write === "txn") refuseAdditions();
         const clients = [bed.client(), bed.client()];

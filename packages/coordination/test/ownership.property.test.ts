@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
@@ -286,7 +286,7 @@ class Run {
 describe("locks, elections and semaphores under faults", () => {
   it("never exceed the holder limit or strand a waiter", async () => {
     await fc.assert(
-      fc.asyncProperty(plans, async (plan) => {
+      fc.property(plans, async (plan) => {
         const run = new Run(plan);
         await run.play();
         expect(run.violations).toEqual([]);

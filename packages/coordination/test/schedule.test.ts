@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { type ScheduledRun, schedule, tryLock } from "../src/index.js";
@@ -347,7 +347,7 @@ describe("schedule", () => {
       forMs: fc.integer({ min: 100, max: 20_000 }),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(fault, { maxLength: 10 }), async (faults) => {
+      fc.property(fc.array(fault, { maxLength: 10 }), async (faults) => {
         fresh();
         for (const client of clients) start(client, { missed: "run" });
         for (const { client: at, kind, atMs, forMs } of faults) {

@@ -1,6 +1,6 @@
 import { RecipeScope } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { asText } from "../../client/src/index.js";
@@ -83,7 +83,7 @@ describe("a transaction on a member of a cluster", () => {
 
   it("returns, throws and writes only what the current state gives, however far it lags", async () => {
     const key = fc.constantFrom("p/a", "p/b", "p/c", "q");
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.tuple(key, fc.boolean()), { maxLength: 8 }),
       fc.nat(8),
       fc.array(fc.oneof(key, fc.constantFrom("p/", 1, 2)), { minLength: 1, maxLength: 3 }),

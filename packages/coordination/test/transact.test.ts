@@ -1,5 +1,5 @@
 import { sleep } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { asText } from "../../client/src/index.js";
@@ -218,7 +218,7 @@ describe("transact", () => {
       limit: fc.integer({ min: 1, max: 4 }),
       order: fc.constantFrom("ascending", "descending"),
     });
-    const property = fc.asyncProperty(fc.array(key), fc.array(step), async (keys, steps) => {
+    const property = fc.property(fc.array(key), fc.array(step), async (keys, steps) => {
       fresh();
       const model = new Map(keys.map((one) => [one, "old"]));
       await run(Promise.all(keys.map((one) => b.put(one, "old"))));

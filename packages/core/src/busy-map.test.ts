@@ -1,8 +1,8 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { BusyMap } from "./busy-map.js";
 
-it("agrees with a Map, including its order, across many deletes", () => {
+it("agrees with a Map, including its order, across many deletes", async () => {
   const changes = fc.array(fc.tuple(fc.nat(5), fc.boolean()), {
     minLength: 1_000,
     maxLength: 2_000,
@@ -18,5 +18,5 @@ it("agrees with a Map, including its order, across many deletes", () => {
     expect(seen).toEqual(wanted);
     expect(busy.entries()).toEqual([...plain]);
   });
-  fc.assert(property, { numRuns: 5 });
+  await fc.assert(property, { numRuns: 5 });
 });

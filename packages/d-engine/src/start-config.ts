@@ -7,10 +7,7 @@ import { warnOfGarbledNames } from "./variable-names.js";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */
 export type StartArgument<Config> =
-  | string
-  | URL
-  | Config
-  | (Omit<Config, "dataDir"> & { readonly dataDir: URL });
+  string | URL | Config | (Omit<Config, "dataDir"> & { readonly dataDir: URL });
 
 /**
  * Normalizes the arguments of `start` (a directory and optional settings, or one object). The

@@ -10,7 +10,7 @@ import { ended } from "./shared-processes.js";
  * run this code often enough for V8 to optimize it, so its time follows this number. The processes'
  * clocks and timers are stopped, so the number does not depend on the machine's load. The host
  * makes about 20 calls more if its disk is too slow for blocking writes. A guest's job varies by one
- * or two calls, and costs two more on Node.js 24 than on 20, so keep it a few calls under its budget.
+ * or two calls, so keep it a few calls under its budget.
  */
 const budgets = [
   { operation: "get", guest: 100, host: 130 },

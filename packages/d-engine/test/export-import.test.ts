@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Writable } from "node:stream";
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { EmbeddedEngine, exportKeys, importKeys } from "../src/index.js";
 import { readyEngine, temporaryDirectory } from "./engine-in.js";
@@ -34,28 +34,24 @@ describe("a round trip", () => {
   });
 
   it("keeps the keys, values and end times of generated stores, however the input is cut", async () => {
-    const property = fc.asyncProperty(
-      stores,
-      fc.integer({ min: 1, max: 200 }),
-      async (puts, size) => {
-        await using source = await EmbeddedEngine.startInMemory();
-        await using target = await EmbeddedEngine.startInMemory();
-        for (const { key, value, expiresAt } of puts)
-          await source.client().put(key, value, expiresAt ? { expiresAt } : {});
-        const file = Buffer.from((await exportedLines(source.admin)).join(""));
-        const chunks = Array.from({ length: Math.ceil(file.length / size) }, (_, n) =>
-          file.subarray(n * size, (n + 1) * size),
-        );
-        expect((await importKeys(target.client(), chunks)).written).toBe(puts.length);
-        expect(await contentsOf(target.client())).toEqual(await contentsOf(source.client()));
-        const ends = (await exportedLines(target.admin)).slice(1, -1).map((line) => {
-          const end = JSON.parse(line).expiresAt;
-          return typeof end === "string" ? Date.parse(end) : end;
-        });
-        const sorted = puts.sort((a, b) => Buffer.compare(a.key, b.key));
-        expect(ends).toEqual(sorted.map((put) => put.expiresAt));
-      },
-    );
+    const property = fc.property(stores, fc.integer({ min: 1, max: 200 }), async (puts, size) => {
+      await using source = await EmbeddedEngine.startInMemory();
+      await using target = await EmbeddedEngine.startInMemory();
+      for (const { key, value, expiresAt } of puts)
+        await source.client().put(key, value, expiresAt ? { expiresAt } : {});
+      const file = Buffer.from((await exportedLines(source.admin)).join(""));
+      const chunks = Array.from({ length: Math.ceil(file.length / size) }, (_, n) =>
+        file.subarray(n * size, (n + 1) * size),
+      );
+      expect((await importKeys(target.client(), chunks)).written).toBe(puts.length);
+      expect(await contentsOf(target.client())).toEqual(await contentsOf(source.client()));
+      const ends = (await exportedLines(target.admin)).slice(1, -1).map((line) => {
+        const end = JSON.parse(line).expiresAt;
+        return typeof end === "string" ? Date.parse(end) : end;
+      });
+      const sorted = puts.sort((a, b) => Buffer.compare(a.key, b.key));
+      expect(ends).toEqual(sorted.map((put) => put.expiresAt));
+    });
     await fc.assert(property, { numRuns: 20 });
   });
 });

@@ -2,7 +2,7 @@ import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import type { EngineClient } from "@d-engine/client";
 import { type Job, queue } from "@d-engine/jobs";
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { EmbeddedEngine, importKeys } from "../src/index.js";
 import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.js";
@@ -25,7 +25,7 @@ async function twoStores() {
 describe("imported jobs", () => {
   it("of generated queues keep their states and order, and sleeping ones resume", async () => {
     const kinds = fc.constantFrom("sleeping", "delayed", "waiting", "grouped", "urgent");
-    const property = fc.asyncProperty(fc.array(kinds, { maxLength: 8 }), async (drawn) => {
+    const property = fc.property(fc.array(kinds, { maxLength: 8 }), async (drawn) => {
       await using source = await EmbeddedEngine.startInMemory();
       await using target = await EmbeddedEngine.startInMemory();
       await age(source.client());

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
 import { repeats } from "../../../tools/checks/thorough.js";
@@ -28,7 +28,7 @@ describe("records.list", () => {
       limit: fc.integer({ min: 1, max: 4 }),
     });
     let run = 0;
-    const property = fc.asyncProperty(given, async ({ stored, after, ...selection }) => {
+    const property = fc.property(given, async ({ stored, after, ...selection }) => {
       const all = records(client, `${run++}/`, { onInvalid: () => undefined });
       const { prefix, order, limit } = selection;
       await Promise.all(
@@ -39,7 +39,7 @@ describe("records.list", () => {
       if (order === "descending") keys.reverse();
 
       const paged: string[] = [];
-      for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+      for (let cursor: string | undefined = ""; cursor !== undefined;) {
         expect(encodeURIComponent(cursor)).toBe(cursor);
         const page = await all.list({ ...selection, cursor });
         expect(keysOf(page)).toEqual(keys.slice(paged.length, paged.length + limit));

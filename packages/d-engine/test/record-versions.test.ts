@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
@@ -150,7 +150,7 @@ describe("array items", () => {
       isExtended: fc.boolean(),
     });
     const by = fc.constantFrom("id", "sku", "identity");
-    const property = fc.asyncProperty(fc.array(fate), by, async (fates, by) => {
+    const property = fc.property(fc.array(fate), by, async (fates, by) => {
       const newer = fates.map(({ isExtended }, at) => ({
         ...(by === "id" && { id: at }),
         ...(by === "sku" && { sku: `sku ${at}` }),

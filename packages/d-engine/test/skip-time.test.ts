@@ -47,7 +47,7 @@ describe("skipTime", () => {
     const days = Array.from({ length: randomInt(1, 20) }, () => randomInt(1, 400));
     await others.jobs.add(0, { delayMs: hourMs });
     await own.jobs.addMany(days.map((data) => ({ data, delayMs: data * dayMs })));
-    for (let today = 0; today < 400; ) {
+    for (let today = 0; today < 400;) {
       const step = randomInt(1, 200);
       today += step;
       await engine.skipTime(step * dayMs);

@@ -1,5 +1,5 @@
 import { Auth } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { userSteps } from "./auth-requests.js";
 import { Bed, type CallResult } from "./bed.js";
@@ -22,7 +22,7 @@ it.runIf(hasReference)(
       stepOf(authEnable, {}),
       stepOf(authenticate, { name: "root", password: "one" }),
     ].map((step) => ({ user: undefined, at: () => step }));
-    for (const [at, one] of [...first, ...fc.sample(userSteps, { numRuns })].entries()) {
+    for (const [at, one] of [...first, ...(await fc.sample(userSteps, { numRuns }))].entries()) {
       const { name, request, ask } = one.at(BigInt(Math.max(1, ours.running.store.revision)));
       const token = tokens.get(one.user ?? "");
       // etcd accepts an empty transaction from any caller.

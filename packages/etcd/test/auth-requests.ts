@@ -8,7 +8,7 @@ import {
   type Permission_Type,
   type PermissionSchema,
 } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { changes, type StepAt, stepOf } from "./requests.js";
 
 /** Few names, so that requests collide. */

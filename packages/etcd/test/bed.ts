@@ -31,8 +31,7 @@ export interface Method<Request extends DescMessage, Response extends DescMessag
 
 /** The result of a request: a response, or etcd's status and error text. */
 export type CallResult<Response extends DescMessage> =
-  | { readonly answer: MessageShape<Response> }
-  | { readonly status: string; readonly text: string };
+  { readonly answer: MessageShape<Response> } | { readonly status: string; readonly text: string };
 
 export interface HttpResult {
   readonly status: number;

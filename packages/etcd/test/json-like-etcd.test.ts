@@ -2,7 +2,7 @@ import { runToCompletion } from "@d-engine/kv";
 import { ANONYMOUS } from "@d-engine/node";
 import { create, type DescMessage, fromBinary } from "@d-engine/proto";
 import { KV, type TxnRequest, toJson } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readJsonRequest } from "../src/json/json-requests.js";
 import { InvalidJson } from "../src/json/json-tokens.js";
@@ -58,11 +58,11 @@ describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", 
     const numRuns = Number(process.env.STEPS ?? 1_000);
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
-    const draws = fc.sample(fc.noBias(fc.nat()), { numRuns: 10_007 });
+    const draws = await fc.sample(fc.noBias(fc.nat()), { numRuns: 10_007 });
     let drawn = 0;
     const draw: Draw = (count) => draws[drawn++ % draws.length]! % count;
     const mixed = fc.oneof({ weight: 6, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
-    for (const [at, stepAt] of fc.sample(mixed, { numRuns }).entries()) {
+    for (const [at, stepAt] of (await fc.sample(mixed, { numRuns })).entries()) {
       const { method, request } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
       const [route] = Object.entries(ROUTES).find(([, { name }]) => name === method.name)!;
       const message = create(method.input, request as never);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Bed } from "./bed.js";
 import { comparable, plain } from "./comparable.js";
@@ -14,7 +14,7 @@ it.runIf(hasReference)(
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
     const mixed = fc.oneof({ weight: 4, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
-    for (const [at, stepAt] of fc.sample(mixed, { numRuns }).entries()) {
+    for (const [at, stepAt] of (await fc.sample(mixed, { numRuns })).entries()) {
       const { name, request, ask } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
       const theirs = comparable(await ask(etcd), request);
       const own = comparable(await ask(ours), request);

@@ -1,6 +1,6 @@
 import { create, type DescMessage, type MessageInitShape } from "@d-engine/proto";
 import { Election, KV, Lease, Lock } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Method } from "./bed.js";
 import { type StepAt, stepOf } from "./requests.js";
 

@@ -15,7 +15,7 @@ import {
   type RequestOpSchema,
   type TxnRequestSchema,
 } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { CallResult, EtcdLike, Method } from "./bed.js";
 
 type Range = MessageInitShape<typeof RangeRequestSchema>;

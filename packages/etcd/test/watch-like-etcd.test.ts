@@ -6,7 +6,7 @@ import {
   type WatchCreateRequestSchema,
   type WatchResponse,
 } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { Bed, type EtcdLike, type Stream } from "./bed.js";
 import { plain } from "./comparable.js";
@@ -72,8 +72,8 @@ it.runIf(hasReference)(
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
     const both = [etcd, ours];
-    const steps = fc.sample(changes, { numRuns: 300 });
-    const wanted = fc.sample(watches, { numRuns: 35 });
+    const steps = await fc.sample(changes, { numRuns: 300 });
+    const wanted = await fc.sample(watches, { numRuns: 35 });
     const change = async (count: number): Promise<void> => {
       for (const stepAt of steps.splice(0, count)) {
         const step = stepAt(BigInt(ours.running.store.revision));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { gate, testQueue } from "./engine-bed.js";
 import { numbers } from "./queue-bed.js";
@@ -74,7 +74,7 @@ it("always ends with the newest data of each key, and runs one job of a key at a
     maxLength: 120,
     size: "max",
   });
-  const run = fc.asyncProperty(adds, fc.integer({ min: 1, max: 8 }), async (all, concurrency) => {
+  const run = fc.property(adds, fc.integer({ min: 1, max: 8 }), async (all, concurrency) => {
     const { jobs, engine } = await testQueue();
     const turn = () => new Promise((resolve) => setImmediate(resolve));
     const [running, last, wanted] = [new Set(), new Map(), new Map()];

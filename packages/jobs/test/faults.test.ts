@@ -163,7 +163,7 @@ it("loses no job, completes none twice, and keeps limits and order under faults"
     { from: 1, to: slowRepeats(10), faults: CLUSTER_FAULTS, electionTimeoutMs: 200 },
     async (cluster) => {
       const scenario = new Scenario(cluster);
-      for (let isSet = false; !isSet; ) {
+      for (let isSet = false; !isSet;) {
         isSet = await scenario.jobs.configure(scenario.limits).then(
           () => true,
           (error) => (isEngineError(error) ? false : Promise.reject(error)),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { PermanentFailure, queue } from "../src/index.js";
 import { readFailures, withFailure } from "../src/store/failure-log.js";
@@ -34,7 +34,7 @@ describe("the attempts of a job", () => {
     expect(times).toEqual(times.filter(Number.isInteger).sort());
   });
 
-  it("keep a record small, and the newest failures in order, whatever the errors are", () => {
+  it("keep a record small, and the newest failures in order, whatever the errors are", async () => {
     const text = fc.constantFrom(
       "",
       "short",
@@ -46,7 +46,7 @@ describe("the attempts of a job", () => {
       fc.record({ name: fc.constant("Error"), message: text, stack: text.map((one) => one + one) }),
       { minLength: 1, maxLength: 30 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(errors, (thrown) => {
         let record = { state: "delayed" } as JobRecord;
         for (const [at, error] of thrown.entries()) {

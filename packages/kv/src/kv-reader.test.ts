@@ -68,7 +68,7 @@ describe("KvReader", () => {
     const machine = machineWith(...names.map((name) => put(name, "old")));
     const view = machine.view();
     const found: string[] = [];
-    for (let more = true, after: Uint8Array | undefined; more; ) {
+    for (let more = true, after: Uint8Array | undefined; more;) {
       const page = view.scanPrefix(bytes("k"), 7, after);
       expect(page.revision).toBe(512);
       for (const { key, value } of page.entries) found.push(`${text(key)}=${text(value)}`);

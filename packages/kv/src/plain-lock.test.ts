@@ -80,25 +80,28 @@ function observe(machine: KvStateMachine, all: readonly Uint8Array[]): unknown[]
   return [...seen, machine.stateHash()];
 }
 
-it.each(Object.entries(stores))("agrees with the general path in a store with %s", (_, create) => {
-  const { read } = PlainLock.prototype;
-  let isOn = true;
-  let recognized = 0;
-  const spy = vi.spyOn(PlainLock.prototype, "read");
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: PlainLock, command) {
-    const isPlain = isOn && read.call(this, command);
-    if (isPlain) recognized += 1;
-    return isPlain;
-  });
-  fc.assert(
-    fc.property(commands, (all) => {
-      isOn = true;
-      const fast = observe(create(), all);
-      isOn = false;
-      expect(fast).toEqual(observe(create(), all));
-    }),
-    { numRuns: repeats(60) },
-  );
-  expect(recognized).toBeGreaterThan(50);
-});
+it.each(Object.entries(stores))(
+  "agrees with the general path in a store with %s",
+  async (_, create) => {
+    const { read } = PlainLock.prototype;
+    let isOn = true;
+    let recognized = 0;
+    const spy = vi.spyOn(PlainLock.prototype, "read");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(function (this: PlainLock, command) {
+      const isPlain = isOn && read.call(this, command);
+      if (isPlain) recognized += 1;
+      return isPlain;
+    });
+    await fc.assert(
+      fc.property(commands, (all) => {
+        isOn = true;
+        const fast = observe(create(), all);
+        isOn = false;
+        expect(fast).toEqual(observe(create(), all));
+      }),
+      { numRuns: repeats(60) },
+    );
+    expect(recognized).toBeGreaterThan(50);
+  },
+);

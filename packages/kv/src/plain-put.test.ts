@@ -53,9 +53,9 @@ describe("PlainPut", () => {
     expect(read(command)).toBeUndefined();
   });
 
-  it("never disagrees with the general decoder on any input", () => {
+  it("never disagrees with the general decoder on any input", async () => {
     let plain = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 12 })), (command) => {
         const found = read(command);
         if (found === undefined) return;

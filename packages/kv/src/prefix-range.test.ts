@@ -49,9 +49,9 @@ describe("prefixRange", () => {
     expect(inside(key, prefix)).toBe(holds);
   });
 
-  it("contains exactly the keys that have the prefix and sort after the given key", () => {
+  it("contains exactly the keys that have the prefix and sort after the given key", async () => {
     const afters = fc.option(keys, { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(keys, prefixes, afters, (key, prefix, after) => {
         const expected = key.startsWith(prefix) && (after === undefined || key > after);
         expect(inside(key, prefix, after)).toBe(expected);

@@ -135,7 +135,7 @@ function* readRemaining(
   const limit = limitOf(query);
   const entries = [...first.entries];
   let bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
-  for (let { more } = first; more && entries.length < limit && bytes < bytesMax; ) {
+  for (let { more } = first; more && entries.length < limit && bytes < bytesMax;) {
     yield;
     const part = read(nextStepQuery(query, entries), bytesMax - bytes);
     for (const entry of part.entries) {

@@ -72,7 +72,7 @@ function run(seed: number): number {
   paged.restart();
   const { machine } = paged;
   const heal = flipIn(paged, [0, 0, 1, 1, 2, 3, 4, 5][seed % 8]!, draw);
-  for (const pass = machine.paged.scrub(); !pass.next().done; );
+  for (const pass = machine.paged.scrub(); !pass.next().done;);
   expect(machine.paged.damage.count).toBe(1);
   let accepted = 0;
   for (let nowMs = 4; nowMs <= 1_000; nowMs += 4) {

@@ -15,12 +15,12 @@ function distract(machine: KvStateMachine, kind: string): void {
 }
 
 describe("replicas", () => {
-  it("agree after each entry, regardless of which reads they serve and which limits they have", () => {
+  it("agree after each entry, regardless of which reads they serve and which limits they have", async () => {
     const steps = fc.array(fc.record({ operation: operations, meanwhile: distractions }), {
       maxLength: 200,
       size: "max",
     });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (sequence) => {
         const plain = new KvStateMachine();
         const busy = new KvStateMachine({ keyBytesMax: 1, valueBytesMax: 0, keysMax: 1 });

@@ -12,9 +12,9 @@ import { drawFrom, PagedMachine } from "./paged-machine.js";
 import { type ShownRecord, seenOutcome, seenRecord, shownRecord, shownRecords } from "./seen.js";
 
 describe("KvStateMachine against the full reference model", () => {
-  it("matches the model's outcomes and history, including after a restore", () => {
+  it("matches the model's outcomes and history, including after a restore", async () => {
     const sequences = fc.array(steps, { maxLength: 120, size: "max" });
-    fc.assert(
+    await fc.assert(
       fc.property(sequences, fc.array(spans, { minLength: 1, maxLength: 3 }), (all, some) => {
         const pair = new Pair();
         for (const step of all) pair.perform(step);
@@ -26,8 +26,8 @@ describe("KvStateMachine against the full reference model", () => {
     );
   });
 
-  it("matches it on tiny pages in files, through checkpoints, cleaning and restarts", () => {
-    fc.assert(
+  it("matches it on tiny pages in files, through checkpoints, cleaning and restarts", async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { maxLength: 120, size: "max" }), fc.nat(), (all, seed) => {
         const draw = drawFrom(seed);
         const paged = new PagedMachine({ pageBytes: 96, inlineBytesMax: draw(3), cacheBytes: 768 });

@@ -158,8 +158,8 @@ function expectSame(store: LeaseStoreTwin, twin: SlowTwin): void {
 }
 
 describe("lease handling compared with the reference model", () => {
-  it("agrees after every step, even if expiries are applied long after they are proposed", () => {
-    fc.assert(
+  it("agrees after every step, even if expiries are applied long after they are proposed", async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { maxLength: 120, size: "max" }), (sequence) => {
         const store = new LeaseStoreTwin();
         const twin = new SlowTwin();

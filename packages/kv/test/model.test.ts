@@ -24,8 +24,8 @@ function twinState(sequence: readonly Operation[]) {
 }
 
 describe("KvStateMachine against the reference model", () => {
-  it("returns the same outcome for each command", () => {
-    fc.assert(
+  it("returns the same outcome for each command", async () => {
+    await fc.assert(
       fc.property(fc.array(operations, { maxLength: 40 }), (sequence) => {
         const machine = new KvStateMachine();
         sequence.forEach((operation, i) => {
@@ -39,8 +39,8 @@ describe("KvStateMachine against the reference model", () => {
     );
   });
 
-  it("holds the same records and returns the same lookups and prefix scans", () => {
-    fc.assert(
+  it("holds the same records and returns the same lookups and prefix scans", async () => {
+    await fc.assert(
       fc.property(
         fc.array(operations, { maxLength: 1500, size: "max" }),
         fc.array(keys, { maxLength: 20 }),
@@ -69,9 +69,9 @@ describe("KvStateMachine against the reference model", () => {
     );
   });
 
-  it("preserves every past state for as long as a snapshot view of it is held", () => {
+  it("preserves every past state for as long as a snapshot view of it is held", async () => {
     const marked = fc.record({ operation: operations, look: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(marked, { maxLength: 120, size: "max" }), (sequence) => {
         const machine = new KvStateMachine();
         const done: Operation[] = [];

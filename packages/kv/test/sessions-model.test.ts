@@ -25,8 +25,8 @@ const steps = fc.oneof(
   },
 );
 
-it("sessions admit the same writes as the reference model and never modify a snapshot view", () => {
-  fc.assert(
+it("sessions admit the same writes as the reference model and never modify a snapshot view", async () => {
+  await fc.assert(
     fc.property(fc.array(steps, { maxLength: 200, size: "max" }), (sequence) => {
       const table = new SessionTable();
       let rows: Row[] = [];

@@ -146,8 +146,8 @@ describe("a store snapshot", () => {
     expect(again.oldestEventRevision).toBe(6);
   });
 
-  it("round-trips with the same hash, keys, bytes and records", () => {
-    fc.assert(
+  it("round-trips with the same hash, keys, bytes and records", async () => {
+    await fc.assert(
       fc.property(fc.array(operations, { maxLength: 300, size: "max" }), fc.nat(), (all, cut) => {
         const machine = new KvStateMachine();
         const half = cut % (all.length + 1);
@@ -358,7 +358,7 @@ describe("restoring a store", () => {
     expect(() => restoration.finish(9 as LogIndex)).toThrow(InvariantViolation);
   });
 
-  it("either restores or cleanly rejects any corrupted file", () => {
+  it("either restores or cleanly rejects any corrupted file", async () => {
     const machine = new KvStateMachine();
     for (let i = 0; i < 30; i++) applyNext(machine, put(`k${i % 20}`, `value ${i}`));
     const head = encodeSnapshotMeta({
@@ -369,7 +369,7 @@ describe("restoring a store", () => {
     const body = encodeSnapshotRecords(recordsIn(machine));
     const file = Uint8Array.of(...head, ...body);
     const damages = fc.array(fc.tuple(fc.nat(file.length - 1), fc.nat(255)), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(damages, fc.nat(file.length), (changes, length) => {
         const copy = file.slice(0, length % 3 === 0 ? length : file.length);
         for (const [at, byte] of changes) if (at < copy.length) copy[at] = byte;

@@ -1,7 +1,7 @@
 import { connect } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import { Prng } from "@d-engine/harness";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { HeaderEncoder, type HeaderFields } from "../src/http2/header-encoder.js";
 import { HpackDecoder } from "../src/http2/hpack-decoder.js";
@@ -116,7 +116,7 @@ it("decodes headers encoded by node:http2", async () => {
     value,
   );
   await fc.assert(
-    fc.asyncProperty(headers, async (sent) => {
+    fc.property(headers, async (sent) => {
       const entries = Object.entries(sent).map(([name, parts]) => [name, parts.join("").trim()]);
       const trimmed: Record<string, string> = Object.fromEntries(entries);
       const stream = session.request({ ":path": "/x", ...trimmed });

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   callHeaders,
@@ -135,7 +135,7 @@ describe("requests", () => {
       maxLength: 12,
     });
     await fc.assert(
-      fc.asyncProperty(cuts, async (at) => {
+      fc.property(cuts, async (at) => {
         received = new Map();
         const socket = await RawSocket.open(`127.0.0.1:${(server.address() as AddressInfo).port}`);
         let from = 0;

@@ -20,15 +20,13 @@ export async function runInWorkers<Outcome>(work: SeedWork<Outcome>): Promise<vo
 
 /**
  * Seeds create a lot of short-lived garbage and errors that are never inspected. For stack traces,
- * run a seed alone. They also run so much different code that V8's optimizing compiler would take
- * 40 % of the time. `--interrupt-budget` delays it, and exists only in Node.js 20.
+ * run a seed alone. They also run so much different code that inlining costs more than it saves.
  */
 const workerFlags = [
   "--max-semi-space-size=64",
   "--stack-trace-limit=0",
   "--single-threaded-gc",
   "--max-inlined-bytecode-size-cumulative=200",
-  ...(process.versions.node.startsWith("20.") ? ["--interrupt-budget=500000"] : []),
 ];
 
 /**

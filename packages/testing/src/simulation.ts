@@ -6,8 +6,7 @@ import { SimulationError } from "./simulation-error.js";
 import type { SimulationResult } from "./simulation-result.js";
 
 type Outcome =
-  | { readonly kind: "pending" | "done" }
-  | { readonly kind: "failed"; readonly error: unknown };
+  { readonly kind: "pending" | "done" } | { readonly kind: "failed"; readonly error: unknown };
 
 /** One simulation run, with its cluster, faults and limits. */
 export class Simulation {

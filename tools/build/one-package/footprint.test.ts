@@ -46,16 +46,6 @@ function start(body: string, from = lib) {
 
 const megabyte = 1_000_000;
 
-/**
- * Scales a limit from Node.js 20 to this version, so that all versions have about the same margin.
- * The same host takes 6.7 MB of heap on Node.js 20, 7.7 MB on 22, 7.8 MB on 24 and 8.3 MB on 26.
- */
-function heapBytesMax(megabytes: number): number {
-  const major = Number.parseInt(process.versions.node, 10);
-  if (major <= 20) return megabytes * megabyte;
-  return megabytes * megabyte * (major <= 24 ? 1.15 : 1.25);
-}
-
 describe("the all-in-one package", () => {
   it("loads only what a process uses, and needs no files for a takeover", async ({ skip }) => {
     skip(isWine, "the script that is preloaded under Wine loads node:net");
@@ -75,9 +65,9 @@ describe("the all-in-one package", () => {
     const [, visiting] = [await guest.next(), await guest.next()];
     // Only a node needs checksums and heap statistics.
     expect([imported.loaded, hosting.loaded, visiting.loaded]).toEqual([[], ["zlib", "v8"], []]);
-    expect(imported.bytes).toBeLessThan(heapBytesMax(1.9));
-    expect(visiting.bytes).toBeLessThan(heapBytesMax(5.6));
-    expect(hosting.bytes).toBeLessThan(heapBytesMax(7.7));
+    expect(imported.bytes).toBeLessThan(2.375 * megabyte);
+    expect(visiting.bytes).toBeLessThan(7 * megabyte);
+    expect(hosting.bytes).toBeLessThan(9.625 * megabyte);
     rmSync(copy, { recursive: true });
     await host.kill();
     // The keys of both processes, and that of the lock.

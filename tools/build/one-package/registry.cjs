@@ -38,7 +38,7 @@ function read(name) {
   if (filesRead.has(name)) return true;
   const filename = module.filename.replace(/registry\.cjs$/, name);
   const bytes = readFileSync(filename);
-  for (let start = bytes.indexOf(marker); start !== -1; ) {
+  for (let start = bytes.indexOf(marker); start !== -1;) {
     const next = bytes.indexOf(marker, start + 1);
     const idStart = start + marker.length;
     const id = Number.parseInt(bytes.toString("latin1", idStart, idStart + 8), 10);

@@ -16,8 +16,8 @@ const builtCli = {
 };
 
 /**
- * Imports a TypeScript module of these tools by bundling it first. Node.js 20 cannot load TypeScript,
- * and vitest would also transform every module of the product, which takes ten times as long. The
+ * Imports a TypeScript module of these tools by bundling it first. Node.js does not resolve its `.js`
+ * imports, and vitest would also transform every module of the product, which takes ten times as long. The
  * bundle runs from a temporary folder, so its modules cannot rely on `import.meta.dirname`.
  *
  * @param {string} input absolute path of the module

@@ -112,7 +112,7 @@ it.skipIf(!isThere)(
     });
 
     const listed: Answer["body"][] = [];
-    for (let next: string | undefined = ""; next !== undefined; ) {
+    for (let next: string | undefined = ""; next !== undefined;) {
       const path: string = `${things}?limit=${page}&continue=${next}`;
       const { body } = await settled(() => api.ask("GET", path));
       listed.push(...body.items);

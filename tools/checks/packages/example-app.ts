@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { expect, onTestFailed, onTestFinished } from "vitest";
-import { nodeBinary } from "./node-binary.mjs";
 import { packRoot } from "./pack-packages.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
@@ -29,15 +28,15 @@ export class ExampleApp {
   readonly folder = mkdtempSync(join(tmpdir(), "example-"));
   readonly #env: NodeJS.ProcessEnv;
 
-  private constructor(node: string) {
+  private constructor() {
     const settings = { CLEANUP: "* * * * * *", ADMIN_PASSWORD: "secret", DATA_DIR: undefined };
-    this.#env = { ...userEnvironment(node), ...settings, ...withoutTelemetry };
+    this.#env = { ...userEnvironment(process.execPath), ...settings, ...withoutTelemetry };
     onTestFinished(() => rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 }));
   }
 
   /** Copies a project from `examples/`. */
   static async install(name: string, manager: "npm" | "pnpm"): Promise<ExampleApp> {
-    const app = new ExampleApp(await nodeBinary(root, 24));
+    const app = new ExampleApp();
     cpSync(join(root, "examples", name), app.folder, { recursive: true });
     await app.#add(manager, ["esbuild"]);
     return app;
@@ -45,7 +44,7 @@ export class ExampleApp {
 
   /** Makes a project of these files, with pnpm. */
   static async create(files: Record<string, string>, packages: string[]): Promise<ExampleApp> {
-    const app = new ExampleApp(await nodeBinary(root, 24));
+    const app = new ExampleApp();
     const manifest = { "package.json": '{ "private": true, "type": "module" }' };
     for (const [name, text] of Object.entries({ ...manifest, ...files })) {
       mkdirSync(dirname(join(app.folder, name)), { recursive: true });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 /** The supported major versions of Node.js. */
-export const NODE_MAJORS = [20, 22, 24, 26];
+export const NODE_MAJORS = [26];
 
 const run = promisify(execFile);
 const downloadTimeoutMs = 180_000;

@@ -173,7 +173,7 @@ describe("a project that installed the archive", () => {
   it(
     "can require() it on the oldest supported Node.js and gets the same classes as with import",
     async () => {
-      const node = await nodeBinary(root, "20.15.0");
+      const node = await nodeBinary(root, "26.0.0");
       const code = requiring(`
         (async () => {
           const imported = await import("d-engine/client");
@@ -188,7 +188,7 @@ describe("a project that installed the archive", () => {
         })();`);
       writeFileSync(join(project, "main.cjs"), code);
       writeFileSync(join(project, "double.cjs"), "module.exports = (job) => 2 * job.data;");
-      expect(await run(project, node, "main.cjs")).toBe("42\nv20.15.0 true true\n");
+      expect(await run(project, node, "main.cjs")).toBe("42\nv26.0.0 true true\n");
     },
     timeoutMs,
   );

@@ -175,7 +175,7 @@ describe("a program bundled into one file", () => {
   );
 });
 
-describe.each(NODE_MAJORS.slice(1))("on Node.js %i", (major) => {
+describe.each(NODE_MAJORS)("on Node.js %i", (major) => {
   it(
     "runs the examples in the packages' READMEs and can be loaded with require()",
     async ({ skip }) => {

@@ -11,6 +11,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const prefix = join(root, ".tmp", "wine");
 const driveC = join(prefix, "drive_c");
 const nodeFolder = join(driveC, "Program Files", "nodejs");
+/** Node.js 26 crashes at its start under Wine 8, when V8 reserves memory. */
 const nodeVersion = "22.24.0";
 const serverLog = join(prefix, "wineserver.log");
 /** Resolves when Wine's server has exited. Its programs then hang instead of ending. */

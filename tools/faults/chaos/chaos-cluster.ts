@@ -112,7 +112,7 @@ export class ChaosCluster {
    */
   async start(node: Host, moreArgs: readonly string[] = []): Promise<void> {
     // With concurrent callers, the second one finds the node already up.
-    for (let last = this.#processes.get(node); last !== undefined; ) {
+    for (let last = this.#processes.get(node); last !== undefined;) {
       if (this.isUp(node)) return;
       await last.exited;
       const now = this.#processes.get(node);

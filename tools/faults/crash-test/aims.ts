@@ -53,7 +53,7 @@ export function hasUnfinishedCheckpoint(dataDir: string): boolean {
 
 async function cleaned({ metric }: Target): Promise<boolean> {
   const before = await metric("page_cleanings_total");
-  for (const untilMs = performance.now() + aimMsMax; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + aimMsMax; performance.now() < untilMs;) {
     if ((await metric("page_cleanings_total")) > before) return true;
     await pause(pollMs);
   }

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { parseArgs } from "node:util";
-import { nodeBinary } from "../../checks/packages/node-binary.mjs";
 import { CHECKOUT, progress, runChild, runCommand, scratchFolder } from "./command.mjs";
 import { mutantReport } from "./mutant-report.mjs";
 import { fromRoot, selectLines, UNIT_PROJECT } from "./selection.mjs";
@@ -97,7 +96,7 @@ async function configure(copy, selection, tests) {
  * @param {readonly string[]} tests @param {number} minutes
  */
 async function testMutants(selection, tests, minutes) {
-  const [node, modules] = [await nodeBinary(CHECKOUT, 24), await installStryker()];
+  const modules = await installStryker();
   const copy = new TreeCopy(root);
   const sources = new Map(
     [...selection.keys()].map((file) => [file, readFileSync(join(copy.root, file), "utf8")]),
@@ -131,7 +130,7 @@ async function testMutants(selection, tests, minutes) {
   process.once("exit", report);
   const args = [join(import.meta.dirname, "stryker-main.mjs"), modules, settings];
   const options = { cwd: copy.root, env: copy.env, timeoutMs: minutes * 60_000, onMessage };
-  const { code, output } = await runChild(node, args, options);
+  const { code, output } = await runChild(process.execPath, args, options);
   process.off("exit", report);
   if (!code) return report();
   if (mutants !== undefined) report();

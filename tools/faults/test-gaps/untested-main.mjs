@@ -1,8 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { nodeBinary } from "../../checks/packages/node-binary.mjs";
-import { CHECKOUT, runChild, runCommand, scratchFolder } from "./command.mjs";
+import { runChild, runCommand, scratchFolder } from "./command.mjs";
 import { fromRoot, selectLines, UNIT_PROJECT } from "./selection.mjs";
 import { packageOf } from "./tree-copy.mjs";
 import { branchShare, untaken } from "./untaken.mjs";
@@ -39,7 +38,7 @@ async function measure(files, tests) {
   // The tests run from source and are counted, which makes them several times slower.
   const options = [`--project=${UNIT_PROJECT}`, "--reporter=dot", "--testTimeout=300000"];
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...coverage, ...tests];
-  const { code, output } = await runChild(await nodeBinary(CHECKOUT, 24), args, { cwd: root });
+  const { code, output } = await runChild(process.execPath, args, { cwd: root });
   const report = join(folder, "coverage", "coverage-final.json");
   if (!existsSync(report) || output.includes("No test files found")) throw new Error(output);
   /** @type {Record<string, import("./untaken.mjs").FileCoverage>} */

@@ -68,7 +68,7 @@ async function levelsOf(
 ): Promise<Member[][] | undefined> {
   const levels: Member[][] = [];
   const seen = new Set([`${root.qualifiedName}:${root.id}`]);
-  for (let level: Member[] = [{ name: root, isAwaited: true }]; level.length > 0; ) {
+  for (let level: Member[] = [{ name: root, isAwaited: true }]; level.length > 0;) {
     levels.push(level);
     const found = await inSteps(store, queue, level, (draft, member) => {
       const job = StoredJob.at(draft, member.name);

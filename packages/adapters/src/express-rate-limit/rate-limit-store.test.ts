@@ -1,5 +1,5 @@
 import { MemoryStore, rateLimit } from "express-rate-limit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { StoreBed } from "../../../coordination/test/bed/index.js";
 import { EmbeddedEngine } from "../../../d-engine/src/index.js";

@@ -1,6 +1,6 @@
 import { promisify } from "node:util";
 import session from "express-session";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import {
   centuryMs,

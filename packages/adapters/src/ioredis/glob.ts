@@ -9,7 +9,7 @@ export function globOf(pattern: Binary): (name: Binary) => boolean {
   const tokens = parts.map(tokenOf);
   return (name) => {
     let [next, star, retryAt] = [0, -1, 0];
-    for (let at = 0; at < name.length; ) {
+    for (let at = 0; at < name.length;) {
       const token = tokens[next];
       if (token === "*") [star, retryAt] = [++next, at];
       else if (token?.(name[at]!)) [next, at] = [next + 1, at + 1];

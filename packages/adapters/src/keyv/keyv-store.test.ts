@@ -1,5 +1,5 @@
 import { createCache } from "cache-manager";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import Keyv from "keyv";
 import Keyv6 from "keyv-6";
 import * as vitest from "vitest";

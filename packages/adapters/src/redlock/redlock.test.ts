@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
 import { centuryMs, expectSameResults, minuteMs, operation } from "../../test/differential.js";

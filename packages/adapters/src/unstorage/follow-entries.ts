@@ -43,7 +43,7 @@ class EntryFollower {
 
   async run(first: Watch): Promise<void> {
     const { client, entries, signal } = this.#setup;
-    for (let watch = first; ; ) {
+    for (let watch = first; ;) {
       try {
         if (this.#hasGap) await this.#bridgeGap(await watch.ready());
         return await this.#deliver(watch);

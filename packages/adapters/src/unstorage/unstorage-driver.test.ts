@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createStorage, type Storage, type StorageValue } from "unstorage";
 import { describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../../../d-engine/src/index.js";

@@ -10,7 +10,7 @@ export async function* byStart(
   const rest = chained(pieces);
   try {
     const first: Uint8Array[] = [];
-    for (let bytes = 0; bytes < startBytes; ) {
+    for (let bytes = 0; bytes < startBytes;) {
       const { done, value } = await rest.next();
       if (done) break;
       bytes += value.length;

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compressed, decompressedIfNeeded } from "./compression.js";
 
@@ -24,7 +24,7 @@ async function unpacked(bytes, size?) {
 describe("a compressed backup", () => {
   it("gives back any content, in pieces of any size", async () => {
     const sizes = fc.constantFrom(0, 1, 262_143, 262_144, 262_145, 524_288, 700_000);
-    const property = fc.asyncProperty(
+    const property = fc.property(
       sizes,
       sizes,
       fc.integer({ min: 500, max: 300_000 }),

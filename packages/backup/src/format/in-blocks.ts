@@ -18,7 +18,7 @@ export async function* inBlocks(
   let buffer = Buffer.allocUnsafe(Math.min(bytes, expectedBytes));
   let [filled, wanted, blocks] = [0, firstBytes, 0];
   for await (const piece of pieces) {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (filled === wanted) {
         yield { block: buffer.subarray(0, filled), isLast: false };
         [filled, wanted] = [0, bytesOf(++blocks)];

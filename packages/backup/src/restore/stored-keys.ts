@@ -58,7 +58,7 @@ export class StoredKeys implements AsyncDisposable {
 
   /** Yields keys in byte order. */
   *withPrefix(prefix: string): Generator<StoredKey> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page: StoredKey[] = [];
       let bytes = 0;
       this.#view.state.records.walk(prefixRange(prefix, after), (key, record) => {

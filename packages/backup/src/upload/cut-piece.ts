@@ -47,7 +47,7 @@ export async function cutPiece(
   if (replayed > 0) writer.markLate();
   const end = marks.at(-1)!.index + 1;
   let next = 0;
-  for (let from = after + 1; ; ) {
+  for (let from = after + 1; ;) {
     signal.throwIfAborted();
     const entries = await node.readLog(from, end, sliceBytesMax);
     if (entries === undefined) return undefined;

@@ -21,8 +21,7 @@ import { findLine } from "./find-line.js";
  * - `unknown`: they are of `ahead`, and have nothing in common with it.
  */
 export type Standing =
-  | { readonly kind: "fit" }
-  | { readonly kind: "behind" | "unknown"; readonly ahead: StoredLine };
+  { readonly kind: "fit" } | { readonly kind: "behind" | "unknown"; readonly ahead: StoredLine };
 
 export interface StandingSetup {
   readonly node: BackedUpNode;

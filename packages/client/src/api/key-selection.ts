@@ -11,9 +11,7 @@ import { toBytes } from "./to-bytes.js";
  * (exclusive) in byte order. An empty prefix selects all keys. Omit `end` for no upper bound.
  */
 export type KeySelection =
-  | Bytes
-  | { readonly prefix: Bytes }
-  | { readonly start: Bytes; readonly end?: Bytes | undefined };
+  Bytes | { readonly prefix: Bytes } | { readonly start: Bytes; readonly end?: Bytes | undefined };
 
 /** Checks only the type of a key selection. `spanOf` validates its contents. */
 export const isKeys = checkOf("a key, { prefix } or { start, end }", (value) => {

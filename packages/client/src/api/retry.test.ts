@@ -1,5 +1,5 @@
 import { ENGINE_ERRORS, EngineError, type EngineErrorCode, nodeId } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   decideRetry,
@@ -36,9 +36,9 @@ describe("decideRetry", () => {
     },
   );
 
-  it("never retries a write with an unknown outcome, regardless of its error code", () => {
+  it("never retries a write with an unknown outcome, regardless of its error code", async () => {
     const codes = Object.keys(ENGINE_ERRORS) as EngineErrorCode[];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...codes), fc.nat(100), (code, attempt) => {
         const error = new EngineError(code, "x", { outcome: "unknown", leader });
         expect(decideRetry(failed({ error, attempt })).kind).toBe("giveUp");
@@ -67,9 +67,9 @@ describe("decideRetry", () => {
     ]);
   });
 
-  it("keeps every backoff within its limits and the deadline", () => {
+  it("keeps every backoff within its limits and the deadline", async () => {
     const error = new EngineError("CLUSTER_UNAVAILABLE", "x");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10_000 }),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),

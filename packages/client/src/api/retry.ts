@@ -15,8 +15,7 @@ export interface FailedAttempt {
 }
 
 export type RetryDecision =
-  | { readonly kind: "giveUp" }
-  | { readonly kind: "retry"; readonly delayMs: number };
+  { readonly kind: "giveUp" } | { readonly kind: "retry"; readonly delayMs: number };
 
 /** The backoff doubles from this value up to the maximum. Jitter shortens it by up to half. */
 export const RETRY_PAUSE_FIRST_MS = 20;

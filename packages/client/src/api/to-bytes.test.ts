@@ -1,12 +1,12 @@
 import { isEngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Bytes } from "./client-types.js";
 import { toBytes, toText } from "./to-bytes.js";
 
 describe("toBytes", () => {
-  it("encodes a string as UTF-8 that toText decodes", () => {
-    fc.assert(
+  it("encodes a string as UTF-8 that toText decodes", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         expect(Buffer.from(toBytes(text, "key")).equals(Buffer.from(text, "utf8"))).toBe(true);
         expect(toText(toBytes(text, "key"), "value")).toBe(text);

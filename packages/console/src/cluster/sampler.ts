@@ -1,4 +1,4 @@
-import { type IntervalHistogram, monitorEventLoopDelay } from "node:perf_hooks";
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { type RealTimer, realTime } from "@d-engine/core";
 import { type NodeReading, readNode, type StartedKvNode } from "@d-engine/server";
 import type { Sample } from "../api-types.js";
@@ -16,7 +16,7 @@ export class Sampler {
   readonly #started: StartedKvNode;
   readonly #listeners = new Set<(sample: Sample) => void>();
   readonly #samples: Sample[] = [];
-  readonly #loop: IntervalHistogram = monitorEventLoopDelay({ resolution: loopResolutionMs });
+  readonly #loop = monitorEventLoopDelay({ resolution: loopResolutionMs });
   readonly #timer: RealTimer;
   #before: NodeReading;
   #beforeMs: number;

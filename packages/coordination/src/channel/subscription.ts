@@ -13,8 +13,7 @@ export type ChannelEvent<T> = { readonly kind: "message"; readonly value: T } | 
 
 /** What a subscription by prefix yields. `channel` is the full name. */
 export type PrefixEvent<T> =
-  | { readonly kind: "message"; readonly channel: string; readonly value: T }
-  | MissedEvent;
+  { readonly kind: "message"; readonly channel: string; readonly value: T } | MissedEvent;
 
 /**
  * The events of a channel, for one consumer. It keeps the process alive until it ends, which it does with

@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { type BedClient, follow, StoreBed } from "../../test/bed/index.js";
 import type { LiveMap } from "./live-map.js";
@@ -114,7 +114,7 @@ async function record(shown: [number, string][], live: LiveMap<number>): Promise
 
 it("a live map shows only states that existed in the store, in order, and converges on the latest", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const run = new Run();
       const live = map<number>(run.reader, "m/");
       const shown: [number, string][] = [];

@@ -225,7 +225,7 @@ export class QueueEntry {
   }
 
   async #joinAgain(failure: unknown, signal: CancelSignal): Promise<Joined | undefined> {
-    for (let error = failure; ; ) {
+    for (let error = failure; ;) {
       // An aborted request may still be applied, so it stays counted in `#inDoubt`.
       if (signal.aborted) throw error;
       if (isEngineError(error) && error.outcome === "rejected") {

@@ -356,7 +356,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
   async #listIn(tx: Transaction, selection: RecordSelection): Promise<RecordEntry<Output>[]> {
     const { limit, order } = selection;
     const entries: RecordEntry<Output>[] = [];
-    for (let keys = this.#selectionOf(selection); ; ) {
+    for (let keys = this.#selectionOf(selection); ;) {
       const wanted = limit && limit - entries.length;
       const shape = { ...(order && { order }), ...(wanted && { limit: wanted }) };
       const page = (await tx.range(keys, shape)).entries;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { cronTimes } from "./cron-times.js";
 
@@ -63,7 +63,7 @@ describe("cron dialects", () => {
     expect(() => cronTimes("0 9 * * *", "")).toThrow("the time zone must be a name");
   });
 
-  it("finds the same times in every dialect as a search through the calendar", () => {
+  it("finds the same times in every dialect as a search through the calendar", async () => {
     const names = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
     const some = (min: number, max: number) => {
       return fc.uniqueArray(fc.integer({ min, max }), { minLength: 1, maxLength: 3 });
@@ -76,7 +76,7 @@ describe("cron dialects", () => {
       weekdays: some(0, 6),
       isWeekly: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(plans, ({ minute, hour, months, days, weekdays, isWeekly }) => {
         const fields = (any: string, spell: (weekday: number) => unknown) => {
           const [day, weekday] = isWeekly ? [any, weekdays.map(spell)] : [days, any];

@@ -1,5 +1,5 @@
 import { isEngineError } from "@d-engine/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { cronTimes } from "./cron-times.js";
 
@@ -44,7 +44,7 @@ describe("cronTimes", () => {
     expect(String(refusal)).toContain(timezone);
   });
 
-  it("keeps next and latest consistent with each other", () => {
+  it("keeps next and latest consistent with each other", async () => {
     const expressions = [
       "* * * * *",
       "*/20 * * * * *",
@@ -53,7 +53,7 @@ describe("cronTimes", () => {
       "15 1-3 * * SUN",
     ];
     const zones = ["UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe"];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...expressions),
         fc.constantFrom(...zones),

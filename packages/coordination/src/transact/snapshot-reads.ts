@@ -57,7 +57,7 @@ export class SnapshotReads {
   async range(span: Span, limit: number, isDescending: boolean): Promise<readonly KeyRecord[]> {
     let entries: readonly KeyRecord[] = [];
     let rest = span;
-    for (let more = true; more && entries.length < limit && rest.from < rest.to; ) {
+    for (let more = true; more && entries.length < limit && rest.from < rest.to;) {
       const left = limit - entries.length;
       const page = await this.#read(selectionOf(rest), {
         ...(Number.isFinite(left) && { limit: left }),
@@ -167,7 +167,7 @@ export class SnapshotReads {
     const span = { from: ends[0]!, to: after(ends[1]!) };
     const order = isDescending ? "descending" : "ascending";
     let kept = 0;
-    for (let page = now; ; ) {
+    for (let page = now; ;) {
       const names = page.entries.map(({ key }) => nameOf(key));
       kept += page.entries.filter(
         (one, at) => one.createRevision <= revision && contains(span, names[at]!),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { at, batch } from "../../test/support/messages.js";
 import { Durability } from "./durability.js";
@@ -92,12 +92,12 @@ describe("Durability", () => {
     expect(() => durability.persisted(batch(1))).toThrow("acknowledged but never issued");
   });
 
-  it("never reports an entry as durable if the disk has it with a different term", () => {
+  it("never reports an entry as durable if the disk has it with a different term", async () => {
     const change = fc.oneof(
       fc.record({ kind: fc.constant("write" as const), from: fc.nat(8), count: fc.nat(4) }),
       fc.record({ kind: fc.constant("persist" as const), count: fc.integer({ min: 1, max: 3 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         const durability = new Durability(at(0));
         const memory: number[] = [];

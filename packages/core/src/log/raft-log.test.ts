@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { termRunsOf } from "../../test/support/driven-node.js";
 import { at, entries, entry, inTerm, logId, type Position } from "../../test/support/messages.js";
@@ -204,8 +204,8 @@ describe("RaftLog under random operations", () => {
     fc.record({ kind: fc.constant("reset" as const), ahead: fc.nat(3) }),
   );
 
-  it("behaves like a plain array", () => {
-    fc.assert(
+  it("behaves like a plain array", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
         const log = logOf([]);
         /** The retained entries; `twin[0]` directly follows `base`. */

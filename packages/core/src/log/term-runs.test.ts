@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { at, inTerm, logId, type Position } from "../../test/support/messages.js";
 import { TermRuns } from "./term-runs.js";
@@ -73,12 +73,12 @@ describe("TermRuns", () => {
     expect(runs.lastIndexUpTo(inTerm(3), at(9))).toBeUndefined();
   });
 
-  it("behaves like a plain list of terms under random appends and truncations", () => {
+  it("behaves like a plain list of terms under random appends and truncations", async () => {
     const edit = fc.oneof(
       fc.record({ kind: fc.constant("append" as const), rise: fc.nat(2) }),
       fc.record({ kind: fc.constant("truncate" as const), keep: fc.nat(12) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(edit, { maxLength: 40 }), (edits) => {
         const runs = new TermRuns([]);
         const terms: number[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { configurationOf } from "../../test/support/driven-node.js";
 import { at, change, inTerm, logId } from "../../test/support/messages.js";
@@ -81,7 +81,7 @@ describe("changeConfiguration", () => {
     );
   });
 
-  it("keeps consecutive quorums overlapping and never leaves zero voters", () => {
+  it("keeps consecutive quorums overlapping and never leaves zero voters", async () => {
     const ids = fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 4 });
     const changes = fc.oneof(
       ids.map((some) => change.remove(...some)),
@@ -89,7 +89,7 @@ describe("changeConfiguration", () => {
       fc.integer({ min: 1, max: 6 }).map((n) => change.add(n)),
       fc.constant(change.leave),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(changes, { maxLength: 12 }), (sequence) => {
         let current = configurationOf({ voters: [1, 2, 3], learners: [4, 5] });
         sequence.forEach((asked, offset) => {

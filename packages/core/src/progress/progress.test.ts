@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { at } from "../../test/support/messages.js";
 import { RAFT_DEFAULTS } from "../options.js";
@@ -52,9 +52,9 @@ describe("Progress", () => {
     expect(progress).toMatchObject({ state: "snapshot", mayReplicate: false });
   });
 
-  it("keeps the match index below the next index for any sequence of responses", () => {
+  it("keeps the match index below the next index for any sequence of responses", async () => {
     const change = fc.record({ acknowledge: fc.boolean(), index: fc.integer({ min: 1, max: 20 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change), (changes) => {
         const progress = progressAt(10);
         let best = 0;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { id } from "../../test/support/messages.js";
 import { majorityOf, majorityValue, majorityVote } from "./majority.js";
@@ -33,8 +33,8 @@ describe("majorityValue", () => {
     expect(majorityValue([], () => 0)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it("returns the highest value that a majority has reached", () => {
-    fc.assert(
+  it("returns the highest value that a majority has reached", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 1, maxLength: 9 }), (values) => {
         const result = majorityValue(voters(values.length), (n) => values[n - 1]!);
         const having = (least: number) => values.filter((v) => v >= least).length;
@@ -46,8 +46,8 @@ describe("majorityValue", () => {
 });
 
 describe("majorityVote", () => {
-  it("decides as soon as the missing votes cannot change the result", () => {
-    fc.assert(
+  it("decides as soon as the missing votes cannot change the result", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom(true, false, undefined), { minLength: 1, maxLength: 9 }),
         (votes) => {

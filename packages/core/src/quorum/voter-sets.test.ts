@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { configurationOf } from "../../test/support/driven-node.js";
 import { id } from "../../test/support/messages.js";
@@ -63,8 +63,8 @@ describe("voterSetsOf", () => {
 });
 
 describe("quorumValue", () => {
-  it("returns the highest value that some quorum has reached (§6)", () => {
-    fc.assert(
+  it("returns the highest value that some quorum has reached (§6)", async () => {
+    await fc.assert(
       fc.property(anySets, fc.array(fc.nat(9), { minLength: 5, maxLength: 5 }), (sets, values) => {
         const reached = (n: NodeId) => values[n - 1]!;
         const slow = deciding(sets).map((set) => Math.min(...[...set].map(reached)));
@@ -79,12 +79,12 @@ describe("quorumValue", () => {
 });
 
 describe("quorumVote", () => {
-  it("is won by a quorum, and lost once no quorum is possible (§6)", () => {
+  it("is won by a quorum, and lost once no quorum is possible (§6)", async () => {
     const ballots = fc.array(fc.constantFrom(true, false, undefined), {
       minLength: 5,
       maxLength: 5,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anySets, ballots, (sets, votes) => {
         const vote = (n: NodeId) => votes[n - 1];
         const sure = deciding(sets).some((set) => [...set].every((n) => vote(n) === true));
@@ -94,9 +94,9 @@ describe("quorumVote", () => {
     );
   });
 
-  it("never lets two candidates win the same election", () => {
+  it("never lets two candidates win the same election", async () => {
     const ballots = fc.array(fc.constantFrom("a", "b", undefined), { minLength: 5, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySets, ballots, (sets, votes) => {
         const result = (name: string) =>
           quorumVote(sets, (n) => (votes[n - 1] === undefined ? undefined : votes[n - 1] === name));

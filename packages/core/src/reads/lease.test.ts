@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { id } from "../../test/support/messages.js";
 import type { VoterSets } from "../quorum/voter-sets.js";
@@ -72,9 +72,9 @@ describe("leaseUntilMs", () => {
     expect(leaseOf([2, 3], { 2: [100, 1000], 3: [80, 1000] })).toBe(880);
   });
 
-  it("never outlasts the election timeouts that a majority has promised", () => {
+  it("never outlasts the election timeouts that a majority has promised", async () => {
     const grant = fc.option(fc.tuple(fc.nat(1000), fc.nat(2000)), { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(grant, { minLength: 1, maxLength: 6 }), (grants) => {
         const voters = [1, ...grants.map((_, at) => at + 2)];
         const given = Object.fromEntries(

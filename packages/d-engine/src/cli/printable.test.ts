@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { escaped, jsonBytes, plainTextOf, visibleLine } from "./printable.js";
 
@@ -26,8 +26,8 @@ describe("escaped", () => {
     expect(escaped(bytes)).toBe(shown);
   });
 
-  it("maps different byte strings to different single lines without control characters", () => {
-    fc.assert(
+  it("maps different byte strings to different single lines without control characters", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 8 }), fc.uint8Array({ maxLength: 8 }), (a, b) => {
         expect(escaped(a)).not.toMatch(/\p{Control}/u);
         expect(escaped(a) === escaped(b)).toBe(Buffer.compare(a, b) === 0);

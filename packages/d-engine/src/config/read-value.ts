@@ -18,8 +18,7 @@ import type { ConfigRule } from "./schema.js";
 
 /** A parsed value, or the reason why it is invalid. */
 export type Reading =
-  | { readonly value: unknown }
-  | { readonly problem: string; readonly fix: string };
+  { readonly value: unknown } | { readonly problem: string; readonly fix: string };
 
 const textKinds: ReadonlySet<string> = new Set(["text", "zone"]);
 

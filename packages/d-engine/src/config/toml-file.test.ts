@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathMistake } from "@d-engine/platform/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse } from "smol-toml";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
@@ -144,8 +144,8 @@ function valueFor({ rule }: ConfigSetting): fc.Arbitrary<unknown> {
 const printable = SETTINGS.filter(({ secret }) => !secret);
 
 describe("the printed configuration", () => {
-  it.each(printable)("round-trips $path", (setting) => {
-    fc.assert(
+  it.each(printable)("round-trips $path", async (setting) => {
+    await fc.assert(
       fc.property(valueFor(setting), (value) => {
         const cluster = value === "auto" ? { initialCluster: "1=a:1" } : {};
         const options = { listen: "a:1", ...cluster, [setting.name]: value };
@@ -215,9 +215,9 @@ describe("arbitrary input", () => {
     )
     .map(([path, value]) => `${path} = ${value}\n`);
 
-  it("either parses or causes a ConfigError", () => {
+  it("either parses or causes a ConfigError", async () => {
     const text = fc.oneof(fc.array(scrap), fc.array(line)).map((parts) => parts.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (toml) => {
         try {
           resolveConfig([readToml(toml, "n.toml")]);

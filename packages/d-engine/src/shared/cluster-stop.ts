@@ -66,7 +66,7 @@ export class ClusterStop {
     const bounds = { timeoutMs: writeTimeoutMs };
     await this.#client.put(this.#key, "leaving", { ttlMs: leavingMs, ...bounds });
     let { entries, revision } = await this.#client.range({ prefix }, bounds);
-    for (let ledMs = clock.nowMs(); this.#isAwaited(entries); ) {
+    for (let ledMs = clock.nowMs(); this.#isAwaited(entries);) {
       await sleep(clock, pollMs);
       const nowMs = clock.nowMs();
       if (hasLeader()) ledMs = nowMs;

@@ -50,7 +50,7 @@ export async function reachHost(
   const forget = newHost.onResponse(() => client.retryNow());
   let explainedMs = system.clock.nowMs();
   try {
-    for (let isReported = false; ; ) {
+    for (let isReported = false; ;) {
       const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
         () => true,
         () => false,

@@ -1,6 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import { Event_EventType, KV, Watch } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { resolved } from "../../../node/src/driver/testing/outcome.js";
 import { Bed } from "../../test/bed.js";
@@ -51,19 +51,16 @@ const contentOf = async (bed: Bed) => plain(await bed.ask(KV.method.range, every
 describe("RevisionWriter", () => {
   it("applies each revision once and in order despite lost and delayed calls", async () => {
     const fates = fc.constantFrom<Fate>("answered", "request lost", "answer lost", "late");
-    const runs = fc.tuple(
-      fc.array(write, { minLength: 1, maxLength: 12 }),
-      fc.infiniteStream(fates),
-    );
+    const runs = fc.tuple(fc.array(write, { minLength: 1, maxLength: 12 }), fc.iterator(fates));
     await fc.assert(
-      fc.asyncProperty(runs, async ([writes, coming]) => {
+      fc.property(runs, async ([writes, coming]) => {
         const [source, target] = [await Bed.start(), await Bed.start()];
         const revisions = await revisionsOf(source, writes);
         // The network recovers after 40 calls.
         let calls = 0;
         const fate = (): Fate => (calls++ > 40 ? "answered" : coming.next().value!);
         const writer = await writerTo(target, fate);
-        for (let done = 0; done < revisions.length; ) {
+        for (let done = 0; done < revisions.length;) {
           const writing = writer.write(revisions.slice(done)).catch((error: unknown) => {
             if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
             return 0;
@@ -98,7 +95,7 @@ describe("RevisionWriter", () => {
       ),
     ];
     const writer = await writerTo(target);
-    for (let done = 0; done < revisions.length; ) {
+    for (let done = 0; done < revisions.length;) {
       done += await resolved(target.running.clock, writer.write(revisions.slice(done)));
     }
     const content = (await contentOf(target)) as { readonly answer: { readonly kvs: unknown[] } };

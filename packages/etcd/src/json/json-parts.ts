@@ -96,7 +96,7 @@ class JsonWriter {
       if (members !== "") [this.#text, before] = [this.#text + before + members, ","];
       [list, plain] = [undefined, []];
     };
-    for (let left = size; left > 0; ) {
+    for (let left = size; left > 0;) {
       const headBytes = Math.min(left, fieldHeadBytes);
       if (this.#bytes.length < headBytes) yield* this.#await(headBytes);
       const { number, head, payload } = fieldAt(this.#bytes);

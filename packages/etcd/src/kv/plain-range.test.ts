@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { RangeRequestSchema } from "@d-engine/proto/etcd";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
@@ -35,22 +35,22 @@ function inFull(bytes: Uint8Array) {
   return { query: readingOf(request).query, serializable: request.serializable };
 }
 
-it("decodes a range request without sorting or filters the same way as the generated code", () => {
-  fc.assert(
+it("decodes a range request without sorting or filters the same way as the generated code", async () => {
+  await fc.assert(
     fc.property(fc.record(plainFields).map(encoded), (bytes) => {
       expect(plainRangeOf(bytes)).toEqual(inFull(bytes));
     }),
   );
 });
 
-it("falls back to the generated code for any request that the fast path would decode differently", () => {
+it("falls back to the generated code for any request that the fast path would decode differently", async () => {
   const part = fc.oneof(fc.record(anyFields, { requiredKeys: [] }).map(encoded), fc.uint8Array());
   // Include duplicate fields and truncated messages.
   const request = fc.tuple(fc.array(part, { maxLength: 2 }), fc.nat(1)).map(([parts, cut]) => {
     const whole = new Uint8Array(Buffer.concat(parts));
     return whole.subarray(0, Math.max(0, whole.length - cut));
   });
-  fc.assert(
+  await fc.assert(
     fc.property(request, (bytes) => {
       const plain = plainRangeOf(bytes);
       if (plain !== undefined) expect(plain).toEqual(inFull(bytes));

@@ -14,8 +14,8 @@ export interface WorkOptions<Data> {
    * lease or the end of draining. If it crashes, only its own attempt fails.
    *
    * A process takes longer to start. Choose it for native code, for `execSync`, which keeps a thread
-   * from being killed, for jobs that may run out of memory, and for tsx on Node.js 20. Programs that
-   * a process has started are killed with it, except on Windows.
+   * from being killed, and for jobs that may run out of memory. Programs that a process
+   * has started are killed with it, except on Windows.
    *
    * The `tx` of an `onComplete` function cannot be passed to the methods of a queue.
    *

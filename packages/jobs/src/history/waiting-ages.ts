@@ -80,7 +80,7 @@ async function bisect(
   const doubtMax = tolerance * total;
   let segments: Segment[] = [{ first, last, count: first.count, ahead: 0, order: "unproven" }];
   const isUnclear = (time: number) => sumOf(segments, (one) => doubtOf(one, time)) > doubtMax;
-  for (let splits = 0; splits < splitsMax; ) {
+  for (let splits = 0; splits < splitsMax;) {
     const unclear = times.filter(isUnclear);
     const open = segments.filter((one) => unclear.some((time) => doubtOf(one, time) > 0));
     const largest = open.filter(canSplit).sort((a, b) => b.count - a.count);

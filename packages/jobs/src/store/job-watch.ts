@@ -116,7 +116,7 @@ class JobWatch {
   }
 
   async #follow(key: KeySelection, first: Watch, isRecord: boolean): Promise<never> {
-    for (let watch = first; ; ) {
+    for (let watch = first; ;) {
       try {
         for await (const { events } of watch) {
           for (const event of isRecord ? events : []) {

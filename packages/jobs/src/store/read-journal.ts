@@ -175,7 +175,7 @@ export async function stepsWithOpenChildren(
   const end = keys.endedChild(familyId, "");
   const limit = steps.length;
   // One read covers many calls of `child`, and each further one skips the rest of a large step.
-  for (let start = prefix, more = true; more; ) {
+  for (let start = prefix, more = true; more;) {
     const page = await store.read({ start, end }, { keysOnly: true, limit });
     let last = "";
     for (const { key } of page.entries) {

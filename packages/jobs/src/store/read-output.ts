@@ -24,7 +24,7 @@ export function readOutput(
     const read = follows ? (keys: KeySelection) => changes.persist(() => readOnce(keys)) : readOnce;
     let after = options.after ?? "";
     let createRevision: number | undefined;
-    for (let isBehind = false; ; ) {
+    for (let isBehind = false; ;) {
       if (follows && !isBehind) await changes.next();
       const span = { start: `${prefix}${after}\0`, end };
       const page = await read(span);

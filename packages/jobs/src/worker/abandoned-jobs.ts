@@ -35,7 +35,7 @@ export async function findAbandoned(store: QueueStore, limit: number): Promise<A
 
 async function readActives(store: QueueStore, limit: number): Promise<ActiveEntry[]> {
   const actives: ActiveEntry[] = [];
-  for (let span = spanOf(store.keys.actives); ; ) {
+  for (let span = spanOf(store.keys.actives); ;) {
     const { entries, more } = await store.read(span, { limit });
     for (const { key, value } of entries)
       actives.push({ ...parse<ActiveEntry>(value), id: store.idOf({ key: textOf(key), value }) });

@@ -124,7 +124,7 @@ export class PauseMonitor {
     const { keys } = store;
     const all = spanOf(keys.unconfirmed());
     const lost = this.#hasLostHandlers ? this.#setup.worker() : undefined;
-    for (let start = all.start; ; ) {
+    for (let start = all.start; ;) {
       const [first] = (await store.read({ ...all, start }, { limit: 1, keysOnly: true })).entries;
       if (first === undefined) break;
       const worker = decodeURIComponent(textOf(first.key).slice(all.start.length).split("/")[0]!);
@@ -138,7 +138,7 @@ export class PauseMonitor {
   async #wakeAll(prefix: string): Promise<void> {
     const { store } = this.#setup;
     let revision: number | undefined;
-    for (let start: string | undefined = prefix; start !== undefined; ) {
+    for (let start: string | undefined = prefix; start !== undefined;) {
       const page = await store.read({ ...spanOf(prefix), start }, { limit: wakeBatch });
       // This worker may pause the same jobs again meanwhile.
       revision ??= page.revision;

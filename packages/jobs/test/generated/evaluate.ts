@@ -111,7 +111,7 @@ export class Evaluation {
     } else if (node.kind === "loop") {
       for (let at = 0; at < node.times; at++) if ((await run(node.body, at)) % 4 === 0) break;
     } else if (node.kind === "again") {
-      for (let left = node.times; values.length === 0; ) {
+      for (let left = node.times; values.length === 0;) {
         await run(node.body, 0).catch((error) => {
           if (--left === 0 || error.name !== "Declined") throw error;
         });

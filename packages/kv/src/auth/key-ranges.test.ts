@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.js";
 import { KeyRanges } from "./key-ranges.js";
@@ -30,9 +30,9 @@ function keysUpTo(length: number): string[] {
 const allKeys = keysUpTo(5);
 
 describe("KeyRanges", () => {
-  it("agrees with a brute-force check of every key", () => {
+  it("agrees with a brute-force check of every key", async () => {
     const seen = { covered: 0, refused: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(grantedRange, { maxLength: 6 }), askedRange, (granted, asked) => {
         const within = ({ from, to }: KeyRange, key: string) => key >= from && key < to;
         const keys = allKeys.filter((key) => key !== "" && within(asked, key));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { applyAs, change, guardedMachine, identityOf, local } from "../../test/auth-commands.js";
 import { applyNext, put } from "../../test/commands.js";
@@ -13,9 +13,9 @@ const step = fc.record({
 });
 
 describe("a put with a user identity and no options", () => {
-  it("gives the same result on the fast path as on the general path, whatever the permissions", () => {
+  it("gives the same result on the fast path as on the general path, whatever the permissions", async () => {
     const counts = { done: 0, refused: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const machines = [guardedMachine(), guardedMachine()] as const;
         const stale = identityOf(machines[0], "alice");

@@ -1,5 +1,5 @@
 import { stringToKey, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { KV_LIMITS_DEFAULTS as limits } from "../limits.js";
 import { spanRange } from "../prefix-range.js";
@@ -49,8 +49,8 @@ function conflicts(operation: TxnOperation): boolean {
   );
 }
 
-it("rejects a transaction if and only if two of its changes can conflict", () => {
-  fc.assert(
+it("rejects a transaction if and only if two of its changes can conflict", async () => {
+  await fc.assert(
     fc.property(txn, (command) => {
       if (conflicts(command)) expect(() => checkTxn(command, limits)).toThrow("twice");
       else checkTxn(command, limits);
@@ -59,10 +59,10 @@ it("rejects a transaction if and only if two of its changes can conflict", () =>
   );
 });
 
-it("ranks keys with long common prefixes in byte order", () => {
+it("ranks keys with long common prefixes in byte order", async () => {
   const part = fc.constantFrom("", "\0", "\u00ff", "a".repeat(47), "a".repeat(48), "b".repeat(30));
   const long = fc.array(part, { maxLength: 6 }).map((parts) => parts.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(long, { maxLength: 60 }), (keys) => {
       const ranked = keys.map((key) => ({ bytes: stringToKey(key), rank: -1 }));
       rankKeys(ranked);

@@ -81,8 +81,8 @@ describe("an event that creates a key in order", () => {
     expect(paged.disk.bytes / (100 * 900)).toBeGreaterThan(2);
   });
 
-  it("keeps its value through later changes, in the store and in every view", () => {
-    fc.assert(
+  it("keeps its value through later changes, in the store and in every view", async () => {
+    await fc.assert(
       fc.property(fc.noShrink(fc.nat()), (seed) => {
         const draw = drawFrom(seed);
         const run = new Run();

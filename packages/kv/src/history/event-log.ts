@@ -113,7 +113,7 @@ export class EventLog implements EventTrees {
     let low = events.rank(numberKey(revision));
     let high = events.rank(numberKey(revision + 1));
     // A range delete visits the links in order, so the first guess is usually right.
-    for (let middle = this.#nextLink - this.dropped; low < high; ) {
+    for (let middle = this.#nextLink - this.dropped; low < high;) {
       if (middle < low || middle >= high) middle = Math.floor((low + high) / 2);
       cursor.seekRank(events.root, middle);
       const found = cell.open(cursor).isSorted ? cell.key : undefined;

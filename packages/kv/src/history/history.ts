@@ -173,7 +173,7 @@ export class History implements HistoryEvents {
     const log = this.#log;
     const { ordinal } = this.#start;
     if (log.dropped === ordinal || ordinal === this.#stuckAt) return false;
-    for (let left = steps; left > 0 && log.dropped < ordinal && ordinal !== this.#stuckAt; ) {
+    for (let left = steps; left > 0 && log.dropped < ordinal && ordinal !== this.#stuckAt;) {
       const count = log.dropBefore(ordinal);
       if (count === 0) this.#stuckAt = ordinal;
       left -= count;

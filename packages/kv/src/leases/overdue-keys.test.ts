@@ -34,7 +34,7 @@ describe("a search for overdue keys", () => {
       for (const [at, { id, deadlineMs, wallClock = false }] of model)
         if (at >= from && at < to && wallClock === query.wallClock && deadlineMs <= query.nowMs)
           due.set(id, at);
-      for (let isComplete = false; !isComplete; ) {
+      for (let isComplete = false; !isComplete;) {
         const stopsAt = () => draw(20) === 0;
         const found = overdueKeys(store, [{ from: nameOf(from), to: nameOf(to) }], {
           ...query,

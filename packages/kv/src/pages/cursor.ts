@@ -67,7 +67,7 @@ export class Cursor {
         for (; left >= sizes[at]!; at++) left -= sizes[at]!;
       } else {
         left -= size - sizes[count - 1]!;
-        for (at = count - 1; left < 0; ) left += sizes[--at]!;
+        for (at = count - 1; left < 0;) left += sizes[--at]!;
       }
       this.pages[page.level] = page;
       this.indexes[page.level] = at;

@@ -73,7 +73,7 @@ export class Forest implements ChangedPages {
     });
     const endPass = pager.damage.beginPass();
     for (let at = 0; at < this.storedRoots.length; at++) {
-      for (let from: string | undefined = ""; from !== undefined; ) {
+      for (let from: string | undefined = ""; from !== undefined;) {
         from = check.step(this.storedRoots[at]!, from, pager.sizes.pageBytes * pagesPerScrubStep);
         yield;
       }

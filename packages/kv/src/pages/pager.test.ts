@@ -278,7 +278,7 @@ describe("damage", () => {
   it("is forgotten only by a whole scrub that does not meet it", () => {
     const paged = stored(2_000, 100);
     const scrubbed = (): number => {
-      for (const pass = paged.machine.paged.scrub(); !pass.next().done; );
+      for (const pass = paged.machine.paged.scrub(); !pass.next().done;);
       return paged.machine.paged.damage.count;
     };
     damage(paged, name(1_000));

@@ -89,7 +89,7 @@ export class TreeReader {
     wanted.set(from);
     wantedEnd.set(to);
     // A range within one leaf needs no sums of the pages before it.
-    for (let page = this.pager.load(this.root); ; ) {
+    for (let page = this.pager.load(this.root); ;) {
       const first = page.search(wanted);
       const last = page.search(wantedEnd);
       if (page.level === 0) return last - first;

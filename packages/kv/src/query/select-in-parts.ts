@@ -53,7 +53,7 @@ export function* selectInParts(
     head: sortTarget === "value" ? values.headOf(key, record) : NO_BYTES,
     bytes: entryAllowance + key.length + (query.keysOnly ? 0 : valueBytes(record)),
   });
-  for (let isLast = false; !isLast && !best.isComplete; ) {
+  for (let isLast = false; !isLast && !best.isComplete;) {
     const found: Candidate[] = [];
     let looked = 0;
     let last = "";
@@ -204,7 +204,7 @@ class BestKeys {
   *#joinLast(): InParts<void> {
     const [a = [], b = []] = this.#runs.splice(-2);
     const joined: Candidate[] = [];
-    for (let [atA, atB] = [0, 0]; atA < a.length || atB < b.length; ) {
+    for (let [atA, atB] = [0, 0]; atA < a.length || atB < b.length;) {
       const isOfA = atB === b.length || (atA < a.length && this.#order!(a[atA]!, b[atB]!) <= 0);
       joined.push(isOfA ? a[atA++]! : b[atB++]!);
       if (joined.length % mergedPerPart !== 0 && !this.#values.isFull) continue;

@@ -25,11 +25,13 @@ function markedPuts(numbers: fc.Arbitrary<number>): fc.Arbitrary<Uint8Array> {
 describe("a put with a session mark", () => {
   const wide = markedPuts(fc.oneof(fc.nat(300), fc.maxSafeNat()));
 
-  it("is read like the general decoder does", () => {
-    fc.assert(fc.property(wide, (one) => void expect(read(one)).toEqual(decodeWriteCommand(one))));
+  it("is read like the general decoder does", async () => {
+    await fc.assert(
+      fc.property(wide, (one) => void expect(read(one)).toEqual(decodeWriteCommand(one))),
+    );
   });
 
-  it("is left to the general decoder, or read alike, if a byte is changed, dropped or added", () => {
+  it("is left to the general decoder, or read alike, if a byte is changed, dropped or added", async () => {
     const damages = fc.constantFrom("set", "cut", "add");
     const property = fc.property(wide, fc.nat(30), fc.nat(255), damages, (one, at, byte, how) => {
       const changed = [...one];
@@ -38,10 +40,10 @@ describe("a put with a session mark", () => {
       const found = read(command);
       if (found !== undefined) expect(found).toEqual(decodeWriteCommand(command));
     });
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 
-  it("is validated and applied like any other command", () => {
+  it("is validated and applied like any other command", async () => {
     const grant = { kind: "leaseGrant", id: 1, ttlMs: 60_000, session: true } as const;
     const run = (machine: KvStateMachine, command: Uint8Array): unknown => {
       try {
@@ -60,6 +62,6 @@ describe("a put with a session mark", () => {
         expect(run(fast, command)).toEqual(run(general, Uint8Array.of(...command, 0x78, 0)));
       }
     });
-    fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20 });
   });
 });

@@ -21,7 +21,7 @@ export function readMarkedPut(bytes: Uint8Array, put: PlainPut): SessionMark | u
 /** Reads a `SessionMark` that ends with `bytes` and has only known fields. */
 function readMark(bytes: Uint8Array, from: number): SessionMark | undefined {
   const mark = { id: 0, sequence: 0, acknowledged: 0 };
-  for (let at = from; at < bytes.length; ) {
+  for (let at = from; at < bytes.length;) {
     const tag = bytes[at++];
     let value = 0;
     for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 0x80) {

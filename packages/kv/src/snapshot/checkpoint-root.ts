@@ -52,7 +52,7 @@ export class CheckpointRoot implements StateSnapshot {
 
   next(bytesMax: number): readonly SnapshotRecord[] {
     const records: SnapshotRecord[] = [];
-    for (let bytes = 0; bytes < bytesMax || records.length === 0; ) {
+    for (let bytes = 0; bytes < bytesMax || records.length === 0;) {
       const { done, value } = this.#records.next();
       if (done === true) break;
       records.push(value);

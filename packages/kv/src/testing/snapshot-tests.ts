@@ -96,7 +96,7 @@ function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>)
       expect(readOut(machine.snapshot(), bytesMax)).toEqual(records);
     }
     const snapshot = machine.snapshot();
-    for (let left = records.length; left > 0; ) left -= snapshot.next(1).length;
+    for (let left = records.length; left > 0;) left -= snapshot.next(1).length;
     expect(snapshot.next(1)).toEqual([]);
     expect(snapshot.next(1)).toEqual([]);
   });

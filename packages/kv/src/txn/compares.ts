@@ -70,7 +70,7 @@ function* allHold(
   // Long values take longer to compare, and to read from disk.
   const weight = 1 + (compare.value.length >>> 7);
   let holds = true;
-  for (let from: string | undefined = range.from; ; ) {
+  for (let from: string | undefined = range.from; ;) {
     const rest = { from, to: range.to };
     from = undefined;
     source.records.walk(rest, (key, record) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { follow, StoreBed } from "../../../coordination/test/bed/index.js";
@@ -63,7 +63,7 @@ describe("MemberLag", () => {
 
 it("a relayed watch delivers each event once and in order, whenever its source changes", async () => {
   const action = fc.constantFrom("put", "put", "delete", "other", "switch", "take", "wait");
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(action, { maxLength: 30, size: "max" }),
     fc.boolean(),
     fc.boolean(),

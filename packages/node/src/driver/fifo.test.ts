@@ -1,15 +1,15 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Fifo } from "./fifo.js";
 
 describe("Fifo", () => {
-  it("behaves like an array", () => {
+  it("behaves like an array", async () => {
     const step = fc.oneof(
       fc.integer().map((value) => ({ kind: "push", value }) as const),
       fc.constant({ kind: "shift" } as const),
       fc.constant({ kind: "retain" } as const),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 600 }), (steps) => {
         const fifo = new Fifo<number>();
         let model: number[] = [];

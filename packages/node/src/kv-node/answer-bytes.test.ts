@@ -1,6 +1,6 @@
 import { encodeReadSuccess, Slab } from "@d-engine/codec";
 import { client, create, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { AnswerBytes } from "./answer-bytes.js";
 
@@ -10,8 +10,8 @@ const entries = fc.array(
   { minLength: 1, maxLength: 40 },
 );
 
-it("never accepts a response that would exceed the size limit once encoded", () => {
-  fc.assert(
+it("never accepts a response that would exceed the size limit once encoded", async () => {
+  await fc.assert(
     fc.property(entries, (sizes) => {
       const pairs = sizes.map(({ key, value }) => {
         return { key: new Uint8Array(key), value: new Uint8Array(value) };

@@ -1,5 +1,5 @@
 import type { NodeId } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.js";
@@ -146,7 +146,7 @@ describe("An idle node without peers", () => {
   it("never ends a lease early, whatever interrupts its rest", async () => {
     const event = fc.constantFrom("crash", "close", "put", "putFor", "death");
     const steps = fc.array(fc.tuple(fc.nat(40_000), event, fc.nat(3)), { maxLength: 5 });
-    const property = fc.asyncProperty(steps, async (plan) => {
+    const property = fc.property(steps, async (plan) => {
       const holders = await Holders.atRest();
       for (const [afterMs, kind, at] of plan) {
         await holders.run(afterMs);

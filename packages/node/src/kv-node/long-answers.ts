@@ -55,7 +55,7 @@ export function scanAll<Entry>(
   const view = store.view();
   return new LongRead(
     (function* () {
-      for (let after: string | undefined = first; after !== undefined; ) {
+      for (let after: string | undefined = first; after !== undefined;) {
         yield;
         after = add(view.state.records, after);
       }

@@ -101,7 +101,7 @@ export class UrgentExpiry {
   #propose(due: readonly LeaseDeadline[], leasesMax: number): boolean {
     const { store, propose } = this.#setup;
     const added = due.filter(({ id }) => !this.#inFlight.has(id) && store.mayExpire(id));
-    for (let at = 0; at < added.length; ) {
+    for (let at = 0; at < added.length;) {
       if (this.#inFlight.size >= leasesMax) return false;
       const command = store.expiryOf(added.slice(at, at + EXPIRE_LEASES_MAX));
       // The filter above has found further damage.

@@ -13,7 +13,7 @@ import {
 import { KvStateMachine } from "@d-engine/kv";
 import { describeStateMachine } from "@d-engine/kv/testing";
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeSystemCommand, wrapOpaque } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
@@ -362,13 +362,13 @@ describe("the system snapshot", () => {
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
-  it("either parses arbitrary bytes or throws an EngineError", () => {
+  it("either parses arbitrary bytes or throws an EngineError", async () => {
     const key = fc.oneof(
       fc.uint8Array({ maxLength: 8 }),
       fc.integer({ min: 0, max: 3 }).map((kind) => Uint8Array.of(2, kind, 0, 0, 0, 1)),
     );
     const value = fc.uint8Array({ maxLength: 24 });
-    fc.assert(
+    await fc.assert(
       fc.property(key, value, (keyBytes, valueBytes) => {
         const error = thrownBy(() => readSystemRecord({ key: keyBytes, value: valueBytes }));
         expect(error === undefined || isEngineError(error), String(error)).toBe(true);

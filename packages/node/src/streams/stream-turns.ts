@@ -36,7 +36,7 @@ export class StreamTurns {
 
   readonly #slice = (): void => {
     const max = this.#sliceSteps;
-    for (let steps = 0; steps < max; ) {
+    for (let steps = 0; steps < max;) {
       const work = this.#waiting.shift();
       if (work === undefined) {
         this.#scheduled = false;

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { KeyPresence } from "./key-presence.js";
 
 describe("KeyPresence", () => {
-  it("has no false negatives", () => {
+  it("has no false negatives", async () => {
     const key = fc.string({ unit: fc.constantFrom("a", "b", "/", "\u00ff"), maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.boolean()), { maxLength: 200 }), (steps) => {
         const presence = new KeyPresence();
         const set = new Set<string>();

@@ -1,15 +1,15 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { RangeIndex } from "./range-index.js";
 
 describe("RangeIndex", () => {
-  it("matches a linear scan after any sequence of additions and removals", () => {
+  it("matches a linear scan after any sequence of additions and removals", async () => {
     const edge = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 3 });
     const steps = fc.array(
       fc.record({ add: fc.boolean(), from: edge, to: edge, key: edge, pick: fc.nat() }),
       { maxLength: 80 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (plan) => {
         const index = new RangeIndex<Range>();
         const kept: Range[] = [];

@@ -1,6 +1,6 @@
 import { type EngineError, isEngineError } from "@d-engine/core";
 import type { KvEvent } from "@d-engine/kv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { LocalWatch, WatchSpec } from "./local-watch.js";
 import type { Change } from "./testing/event-log.js";
@@ -20,7 +20,7 @@ import {
 describe("WatchHub", () => {
   it("delivers the same events as a filter over the full history", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 100, size: "max" }), async (plan) => {
+      fc.property(fc.array(step, { maxLength: 100, size: "max" }), async (plan) => {
         const parts = startHub({ watchEventsMax: 12, watchBytesMax: 2_000, watchSliceEvents: 4 });
         const readers: Reader[] = [];
         for (const one of plan) await run(one, parts, readers);

@@ -123,7 +123,7 @@ export class ThreadPool {
   #dispatch(): void {
     const queue = this.#queue;
     const threads = this.#threads;
-    for (let at = 0; at < queue.length && (threads.length === 0 || threads.some(isFree)); ) {
+    for (let at = 0; at < queue.length && (threads.length === 0 || threads.some(isFree));) {
       const call = queue[at]!;
       if (this.#mustYieldToLog(call)) at += 1;
       else {

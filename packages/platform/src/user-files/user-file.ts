@@ -116,7 +116,7 @@ function readAtMost(path: string, bytesMax: number): Buffer {
   try {
     const piece = Buffer.allocUnsafe(pieceBytes);
     const pieces: Buffer[] = [];
-    for (let left = bytesMax; left > 0; ) {
+    for (let left = bytesMax; left > 0;) {
       const count = readSync(fd, piece, 0, Math.min(left, pieceBytes), null);
       if (count === 0) break;
       pieces.push(Buffer.from(piece.subarray(0, count)));

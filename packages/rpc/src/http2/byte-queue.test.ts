@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { ByteQueue } from "./byte-queue.js";
 
-it("returns the bytes in order, whatever the chunk sizes", () => {
+it("returns the bytes in order, whatever the chunk sizes", async () => {
   const size = fc.oneof(fc.nat(9), fc.nat(20_000));
   const step = fc.record({ kind: fc.constantFrom("push", "push", "take", "unshift"), size });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const queue = new ByteQueue();
       let expected = Buffer.alloc(0);

@@ -1,5 +1,5 @@
 import { deflateSync, gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { grpcFrame } from "../../../server/test/raw-socket.js";
 import { MessageReader } from "./message-reader.js";
@@ -42,7 +42,7 @@ it.each([
       piece: fc.integer({ min: 1, max: 30 }),
     });
     await fc.assert(
-      fc.asyncProperty(input, async ({ messages, piece }) => {
+      fc.property(input, async ({ messages, piece }) => {
         const framed = messages.map(({ text, isPacked }) => {
           const bytes = Buffer.from(text);
           return isPacked && pack !== undefined ? grpcFrame(pack(bytes), 1) : grpcFrame(bytes);

@@ -21,7 +21,7 @@ const bookkeeping =
 export function holdsData(store: KvStateMachine): boolean {
   if (store.auth.revision > 0) return true;
   const decoder = new TextDecoder();
-  for (let after: Uint8Array | undefined; ; ) {
+  for (let after: Uint8Array | undefined; ;) {
     after = store.scanPrefix(new Uint8Array(0), 1, after).entries[0]?.key;
     if (after === undefined) return false;
     if (!bookkeeping.test(decoder.decode(after))) return true;

@@ -34,12 +34,7 @@ import { decodeSnapshotResponse } from "./snapshot-codec.js";
 
 /** The messages that a node initiates. Responses return on the request's connection. */
 export type PeerRequest =
-  | AppendEntries
-  | InstallSnapshot
-  | PreVote
-  | ReadIndex
-  | RequestVote
-  | TimeoutNow;
+  AppendEntries | InstallSnapshot | PreVote | ReadIndex | RequestVote | TimeoutNow;
 
 /** Receives responses and connection events from peer links. */
 export interface PeerLinkListener {

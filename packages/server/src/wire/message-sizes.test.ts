@@ -8,7 +8,7 @@ import {
   type Term,
 } from "@d-engine/core";
 import { STORAGE_BOUNDS } from "@d-engine/storage";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { appendEntriesRequestSize } from "../../../codec/src/append-entries-request.js";
 import { encodeChunk } from "../peers/snapshot-codec.js";
@@ -54,8 +54,8 @@ function appendOf(entries: readonly Entry[]): AppendEntries {
 }
 
 describe("the derived message size limits", () => {
-  it("fit the largest write in a request, and in a send queue that already holds a full window", () => {
-    fc.assert(
+  it("fit the largest write in a request, and in a send queue that already holds a full window", async () => {
+    await fc.assert(
       fc.property(settings, (given) => {
         const { commandBytesMax, peerQueueBytesMax } = messageSizes(given);
         const request = appendEntriesRequestSize(appendOf([entryOf(commandBytesMax)]));
@@ -65,8 +65,8 @@ describe("the derived message size limits", () => {
     );
   });
 
-  it("fit a full append of small entries in a request under any valid settings", () => {
-    fc.assert(
+  it("fit a full append of small entries in a request under any valid settings", async () => {
+    await fc.assert(
       fc.property(settings, fc.integer({ min: 0, max: 300 }), (given, bytes) => {
         const { appendBytesMax } = messageSizes(given);
         const entry = entryOf(bytes);
@@ -78,8 +78,8 @@ describe("the derived message size limits", () => {
     );
   });
 
-  it("fit a snapshot chunk in a request under any valid settings", () => {
-    fc.assert(
+  it("fit a snapshot chunk in a request under any valid settings", async () => {
+    await fc.assert(
       fc.property(settings, (given) => {
         const { snapshotChunkBytes: bytes } = messageSizes(given);
         const { index, term } = entryOf(0);

@@ -311,7 +311,7 @@ describe("an operation stream's limits", () => {
     const { stream } = await open();
     stream.send(message(scan(1), put(2, "k", "v")));
     const messages: DecodedSessionResponse[] = [];
-    for (let done = false; !done; ) {
+    for (let done = false; !done;) {
       const raw = (await stream.next()) as Buffer;
       expect(raw.length).toBeLessThan(responseBytesMax + 200_000);
       const response = decodeSessionResponse(raw, slab);

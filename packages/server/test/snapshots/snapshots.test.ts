@@ -16,7 +16,7 @@ import {
   type Term,
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { inspectSnapshot } from "../../../backup/src/format/inspect-snapshot.js";
 import { readSnapshot } from "../../../backup/src/format/read-snapshot.js";
@@ -241,7 +241,7 @@ describe("reading a damaged snapshot", () => {
     );
     const known = [undefined, "DATA_CORRUPTION", "VERSION_MISMATCH"];
     await fc.assert(
-      fc.asyncProperty(bytes, fc.integer({ min: 1, max: 400 }), async (damaged, size) => {
+      fc.property(bytes, fc.integer({ min: 1, max: 400 }), async (damaged, size) => {
         expect(known).toContain(await refusalOf(inspectSnapshot(cut(damaged, size))));
         const restoring = collected(restoreBackup(cut(damaged, size), { members }));
         expect(known).toContain(await refusalOf(restoring));

@@ -6,7 +6,7 @@ import { buffer } from "node:stream/consumers";
 import { EngineError } from "@d-engine/core";
 import { EmbeddedClient, type KvNode, type ServedCall } from "@d-engine/node";
 import { admin, create, fromBinary, toBinary } from "@d-engine/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { downloadSnapshot } from "../../src/services/download-snapshot.js";
 import { resolveSettings } from "../../src/settings/options.js";
@@ -53,7 +53,7 @@ describe("the snapshot for another member", () => {
         [4_600_000, 5e6],
         [9_000_000, 1e6],
       ];
-      const property = fc.asyncProperty(fc.nat(bytes.length), fc.nat(500_000), readsAlike);
+      const property = fc.property(fc.nat(bytes.length), fc.nat(500_000), readsAlike);
       await fc.assert(property, { numRuns: 15, examples });
       await file.close();
     }));

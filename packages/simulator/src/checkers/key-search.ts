@@ -169,7 +169,7 @@ class KeySearch {
     const open = this.#supply.available(this.#horizon);
     const useful: number[] = [];
     const states = new Set<KeyState>();
-    for (let grew = true; grew; ) {
+    for (let grew = true; grew;) {
       grew = false;
       for (const index of open) {
         const { expect, to } = this.#history.unanswered[index]!;
@@ -187,7 +187,7 @@ class KeySearch {
 
   /** Greedily orders all valid operations that leave the state unchanged. */
   #settle(): void {
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       this.#scan();
       for (const index of this.#candidates) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { Prng } from "../prng.js";
@@ -211,9 +211,9 @@ describe("checkHistory", () => {
     expect(checkHistory(operations).kind).toBe(kind);
   });
 
-  it("agrees with brute force on small valid and invalid histories", () => {
+  it("agrees with brute force on small valid and invalid histories", async () => {
     const seen = { ok: 0, violation: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0 }), fc.boolean(), (seed, mutate) => {
         const random = new Prng(seed);
         const operations = randomHistory(random, {

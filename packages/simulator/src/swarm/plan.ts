@@ -160,13 +160,7 @@ export interface MemberFault {
 
 /** `rejoin` adds a removed node back under its old id, with a new directory. */
 export type MemberAction =
-  | "join"
-  | "rejoin"
-  | "remove"
-  | "removeLeader"
-  | "batchRemove"
-  | "promote"
-  | "batchPromote";
+  "join" | "rejoin" | "remove" | "removeLeader" | "batchRemove" | "promote" | "batchPromote";
 
 export type FaultKind = Fault["kind"];
 

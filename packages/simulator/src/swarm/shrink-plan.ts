@@ -17,7 +17,7 @@ export async function shrinkPlan(plan: Plan, fails: StillFails, runsMax = 300): 
     best = candidate;
     return true;
   };
-  for (let before: Plan | undefined; before !== best && runs < runsMax; ) {
+  for (let before: Plan | undefined; before !== best && runs < runsMax;) {
     before = best;
     await shrinkFaults(() => best, attempt);
     for (const simpler of simplifications) {
@@ -36,7 +36,7 @@ async function shrinkFaults(
 ): Promise<void> {
   let size = Math.ceil(current().faults.length / 2);
   while (size >= 1) {
-    for (let at = 0; at < current().faults.length; ) {
+    for (let at = 0; at < current().faults.length;) {
       const { faults } = current();
       const left = [...faults.slice(0, at), ...faults.slice(at + size)];
       if (!(await attempt({ ...current(), faults: left }))) at += size;

@@ -3,7 +3,7 @@ import type { ExchangeCommand, ExchangeStep } from "@d-engine/codec/internal";
 import { exchangeResultIn } from "@d-engine/codec/internal";
 import type { LogIndex } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { toBytes, toName } from "../workload/call.js";
 import { describeResult } from "./twin-record.js";
@@ -92,13 +92,13 @@ const put = fc
       ({ kind: "put", key: toBytes(`q/${one.key}`), value: toBytes(one.value), ttlMs: 0 }) as const,
   );
 
-it("applies exchanges as the reference model does", () => {
+it("applies exchanges as the reference model does", async () => {
   const seen = new Set<string>();
   const commands = fc.tuple(
     fc.array(put, { minLength: 10, maxLength: 20 }),
     few(fc.oneof(put, exchange), 8),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (lists) => {
       const [store, twin, slab] = [new KvStateMachine(), new TwinStore(), new Slab()];
       for (const command of lists.flat() as KvCommand[]) {

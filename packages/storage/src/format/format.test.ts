@@ -12,8 +12,8 @@ import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.js";
 import { getSegmentRecord, putSegmentRecord, segmentRecord } from "./records.js";
 
 describe("tableCrc32", () => {
-  it("matches zlib", () => {
-    fc.assert(
+  it("matches zlib", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (data) => {
         expect(tableCrc32(data)).toBe(crc32(data));
       }),
@@ -22,8 +22,8 @@ describe("tableCrc32", () => {
 });
 
 describe("little-endian fields", () => {
-  it("round-trip every integer up to 2^53 - 1", () => {
-    fc.assert(
+  it("round-trip every integer up to 2^53 - 1", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(0xffff_ffff), (large, small) => {
         const bytes = new Uint8Array(14);
         putUint64(bytes, 1, large);

@@ -141,7 +141,7 @@ export class LogMap {
     const slices: RunSlice[] = [];
     let bytes = 0;
     let cursor = this.#locate(from);
-    for (let index = from; index < to && cursor !== undefined; ) {
+    for (let index = from; index < to && cursor !== undefined;) {
       const next = this.#nextRun(cursor);
       const end = next === undefined ? this.#last.index + 1 : this.#firstOf(next);
       const segment = this.segments[cursor.segment]!;

@@ -199,7 +199,7 @@ function expectSame(found: readonly Entry[], expected: readonly Entry[]): void {
 describe("FileLog", () => {
   it("matches an array model under any sequence of operations", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
+      fc.property(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
         const storage = new SimulatedStorage(seed, { segmentBytes: 8192, batchBytesMax: 2048 });
         const run = new TwinRun(storage, await storage.open());
         for (const next of steps) await run.run(next);

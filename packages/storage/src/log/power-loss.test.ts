@@ -272,15 +272,11 @@ describe("a log under repeated crashes", () => {
     "keeps every persisted batch and recovers none that was never written: $name",
     async ({ powerLossShare, tuning }) => {
       await fc.assert(
-        fc.asyncProperty(
-          fc.integer(),
-          fc.integer({ min: 5, max: 150 }),
-          async (seed, operations) => {
-            const node = new CrashingNode(seed, powerLossShare, tuning);
-            for (let life = 0; life < 8; life++) await node.live(operations);
-            await node.end();
-          },
-        ),
+        fc.property(fc.integer(), fc.integer({ min: 5, max: 150 }), async (seed, operations) => {
+          const node = new CrashingNode(seed, powerLossShare, tuning);
+          for (let life = 0; life < 8; life++) await node.live(operations);
+          await node.end();
+        }),
         { numRuns: 60, examples: pinned },
       );
     },

@@ -256,7 +256,7 @@ export class NodeFileHandle implements FileHandle {
   ): Promise<void> {
     const fd = this.#enter();
     try {
-      for (let from = start; from < end; ) {
+      for (let from = start; from < end;) {
         const rest = source.subarray(from, end);
         const at = position + from - start;
         const count = await (speed === undefined

@@ -262,7 +262,7 @@ class LogSurveyor {
     const held = this.#files[file]!;
     const reader = this.#reader(held);
     let sequence = this.#sequence;
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const range = { from, to: held.bytes };
       const found = await findLaterBatch(reader, range, { nonce, sequence }, crc32);
       if (found === undefined) return undefined;

@@ -25,7 +25,7 @@ export async function* readPieces(
   pieceBytes: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const readBytes = pieceBytes * piecesPerRead;
-  for (let position = 0; position < bytes; ) {
+  for (let position = 0; position < bytes;) {
     const read = await readFully(file, position, Math.min(readBytes, bytes - position));
     if (read.length === 0) return;
     position += read.length;

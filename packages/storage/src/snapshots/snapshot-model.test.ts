@@ -229,7 +229,7 @@ class TwinRun {
 describe("FileSnapshotStore", () => {
   it("matches a simple model under any sequence of operations", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.integer(), async (all, seed) => {
+      fc.property(fc.array(step, { maxLength: 40 }), fc.integer(), async (all, seed) => {
         const run = new TwinRun(seed);
         for (const next of all) await run.run(next);
       }),

@@ -26,7 +26,7 @@ export function packDirectory(directory: string): Uint8Array {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() || entry.isSocket())
     .map((entry) => {
-      const path = join(entry.parentPath ?? entry.path, entry.name);
+      const path = join(entry.parentPath, entry.name);
       const content = entry.isFile() ? readFileSync(path).toString("base64") : null;
       return [relative(directory, path).split(sep).join("/"), content] as const;
     })

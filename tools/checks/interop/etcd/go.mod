@@ -1,6 +1,6 @@
 module etcdclient
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/coreos/go-semver v0.3.1 // indirect

@@ -1,6 +1,6 @@
 module kubernetes
 
-go 1.24.0
+go 1.27.0
 
 require (
 	cel.dev/expr v0.24.0 // indirect

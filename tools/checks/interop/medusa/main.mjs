@@ -12,7 +12,6 @@ import {
   progress,
   ROOT,
   runTool,
-  UsageError,
   until,
 } from "@d-engine/harness";
 import { Shop, USER } from "./shop.mjs";
@@ -22,11 +21,9 @@ const slowMs = 900_000;
 await runTool({
   name: "medusa",
   about: `Installs Medusa from npm, and runs it in two processes with Postgres and without Redis. Kills
-the host under load. Fails if an event, a session, a cache entry, a schedule or a workflow is lost.
-Needs Node.js 24.`,
+the host under load. Fails if an event, a session, a cache entry, a schedule or a workflow is lost.`,
   options: { keep: option.path("install into this folder, and keep it", undefined) },
   async main({ keep }) {
-    if (Number.parseInt(process.versions.node, 10) < 24) throw new UsageError("needs Node.js 24");
     const folder = mkdtempSync(join(tmpdir(), "medusa-"));
     // Postgres may run as another user.
     chmodSync(folder, 0o755);
@@ -40,7 +37,7 @@ Needs Node.js 24.`,
   },
 });
 
-/** Node.js 24 loads this module from its TypeScript source. @param {string} folder */
+/** Node.js loads this module from its TypeScript source. @param {string} folder */
 async function startPostgres(folder) {
   /** @type {typeof import("../../../../bench/peers/postgres-server.js")} */
   const server = await import(pathToFileURL(join(ROOT, "bench/peers/postgres-server.ts")).href);

@@ -5,12 +5,7 @@ export type Need = "strace" | "mount";
 
 /** Each group is part of its tests' titles. */
 export type DiskGroup =
-  | "io-errors"
-  | "disk-full"
-  | "disk-drained"
-  | "slow-disks"
-  | "refused-starts"
-  | "blocked-nodes";
+  "io-errors" | "disk-full" | "disk-drained" | "slow-disks" | "refused-starts" | "blocked-nodes";
 
 /** A fault in a disk or another resource that a node waits for. */
 export interface DiskScenario {

@@ -13,8 +13,7 @@ export interface Method<Request extends DescMessage, Response extends DescMessag
 
 /** The result of a call: a response or an error status. */
 export type CallResult<Response extends DescMessage> =
-  | { readonly answer: MessageShape<Response> }
-  | { readonly status: string; readonly text: string };
+  { readonly answer: MessageShape<Response> } | { readonly status: string; readonly text: string };
 
 /** Calls the etcd API of one member. */
 export class MemberCalls {

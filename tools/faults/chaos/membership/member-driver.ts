@@ -232,7 +232,7 @@ export class MemberDriver {
     const mark = String(this.#marks);
     await using client = connectLazily(this.#allAddresses, { timeoutMs: callTimeoutMs });
     await using local = connectLazily([network.addressOf(host)], { timeoutMs: callTimeoutMs });
-    for (let isWritten = false; ; ) {
+    for (let isWritten = false; ;) {
       try {
         if (!isWritten) await client.put(key, mark);
         isWritten = true;

@@ -63,7 +63,7 @@ function frame(kind: number, bytes: Uint8Array): Uint8Array {
 }
 
 function* messagesOf(input: Uint8Array): Generator<Message> {
-  for (let at = 0; at + 3 <= input.length; ) {
+  for (let at = 0; at + 3 <= input.length;) {
     const [kind = 0, high = 0, low = 0] = input.subarray(at, at + 3);
     const bytes = input.subarray(at + 3, at + 3 + high * 256 + low);
     at += 3 + bytes.length;

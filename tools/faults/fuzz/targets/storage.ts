@@ -30,7 +30,7 @@ async function readAll(files: MemoryFiles): Promise<void> {
   const { log, close } = await opened(files);
   try {
     const { base, last } = log.recovered;
-    for (let next = base.index + 1; next <= last.index; ) {
+    for (let next = base.index + 1; next <= last.index;) {
       const piece = await log.read(next as LogIndex, (last.index + 1) as LogIndex, 64 * 1024);
       if (piece.length === 0)
         throw new TypeError(`the log lacks entry ${next} but has a later one`);

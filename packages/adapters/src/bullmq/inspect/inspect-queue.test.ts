@@ -175,7 +175,7 @@ describe("inspect", () => {
 describe("list", () => {
   async function pages(mails: QueueInspector, state: "waiting" | "completed", limit: number) {
     const all: string[][] = [];
-    for (let after: string | undefined; all.length === 0 || after !== undefined; ) {
+    for (let after: string | undefined; all.length === 0 || after !== undefined;) {
       const page = await mails.list(state, { limit, ...(after && { after }) });
       all.push(page.jobs.map(({ id }) => id));
       after = page.next;

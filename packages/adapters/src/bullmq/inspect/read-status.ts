@@ -121,7 +121,7 @@ async function timeAtEdge(
 async function oldestWaiting(reader: QueueReader): Promise<number | undefined> {
   const { ready } = reader.queue.index;
   const times: (number | undefined)[] = [];
-  for (let start = ready; times.length <= lanesMax; ) {
+  for (let start = ready; times.length <= lanesMax;) {
     const order = times.length < lanesMax ? "ascending" : "descending";
     const key = await reader.edge({ start, end: endOf(ready) }, order);
     if (key === undefined) break;

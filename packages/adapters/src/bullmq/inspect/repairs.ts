@@ -141,7 +141,7 @@ export class Repairs {
     const prefix = this.#reader.index(state);
     const newest = await this.#reader.range({ prefix }, { limit: 1, order: "descending" });
     const last = newest.entries[0] && textOf(newest.entries[0].key);
-    for (let start = prefix; last !== undefined && start <= last; ) {
+    for (let start = prefix; last !== undefined && start <= last;) {
       const span = { start, end: `${last}\0` };
       const { entries, more } = await this.#reader.range(span, { limit: jobsPerStep });
       yield entriesOf({ entries: entries.filter((one) => one.modRevision <= newest.revision) });

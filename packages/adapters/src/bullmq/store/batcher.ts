@@ -196,7 +196,7 @@ export class Batcher {
   /** Runs the batch until the cache holds everything that it reads. */
   async #prepare(batch: Pending[], attempt: Attempt): Promise<Draft> {
     const isRevisionOld = this.clock.nowMs() - this.cache.contactMs > revisionAgeMsMax;
-    for (let loads = 0; loads <= loadsMax; ) {
+    for (let loads = 0; loads <= loadsMax;) {
       const draft = runBatch(batch, attempt);
       if (draft === undefined) continue;
       const needsRevision = isRevisionOld && draft.hasQueued && !draft.isOrderChecked;

@@ -6,8 +6,7 @@ import type { Store } from "./reads.js";
 
 /** A put of text, or of a value that becomes JSON at the commit. `undefined` is a delete. */
 export type Write =
-  | { text?: string; readonly value?: unknown; readonly ttlMs?: number }
-  | undefined;
+  { text?: string; readonly value?: unknown; readonly ttlMs?: number } | undefined;
 
 /** The changes that a draft has made to a set. */
 export interface SetChanges {

@@ -140,7 +140,7 @@ async function remove(keyspace: Keyspace, [key, text, unwanted]: Args): Promise<
   const wanted = Math.abs(count) || Number.POSITIVE_INFINITY;
   const [start, end]: [Side, Side] = count < 0 ? ["RIGHT", "LEFT"] : ["LEFT", "RIGHT"];
   let found: number[] = [];
-  for (let depth = 0; found.length < wanted && depth < list.size; ) {
+  for (let depth = 0; found.length < wanted && depth < list.size;) {
     depth = Math.max(8 * depth, wanted, 8);
     const items = await peek(list, start, depth);
     found = items.flatMap((item, at) => (item === unwanted ? [at] : [])).slice(0, wanted);

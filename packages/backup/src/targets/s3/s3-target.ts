@@ -215,7 +215,7 @@ const hashSliceBytes = 256 * 1024;
 async function digestsOf(body: Uint8Array): Promise<Record<string, string>> {
   // Web Crypto hashes in the thread pool, but has no MD5.
   const [sha256, md5] = await Promise.all([
-    webcrypto.subtle.digest("SHA-256", body),
+    webcrypto.subtle.digest("SHA-256", body as Uint8Array<ArrayBuffer>),
     getFips() ? undefined : md5Of(body),
   ]);
   const digests = { ...binary, "X-Amz-Content-Sha256": Buffer.from(sha256).toString("hex") };

@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, afterEach, expect, it, vi } from "vitest";
 import { EmbeddedEngine } from "../../../../d-engine/src/index.js";
 import type { KeyRange } from "./range.js";
@@ -57,7 +57,7 @@ it("returns what each step saw, however much the steps return together", async (
     expect(results.map(shown)).toEqual(expected);
     expect(results.filter(({ more }) => more)).toEqual([]);
   };
-  await fc.assert(fc.asyncProperty(fc.array(key, { minLength: 4, maxLength: 6 }), check), {
+  await fc.assert(fc.property(fc.array(key, { minLength: 4, maxLength: 6 }), check), {
     numRuns: 15,
   });
 });

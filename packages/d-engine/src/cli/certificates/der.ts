@@ -33,7 +33,7 @@ export function encodeDer(tag: number, ...parts: readonly Uint8Array[]): Buffer 
  */
 export function decodeDer(bytes: Buffer): readonly DerElement[] {
   const elements: DerElement[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     const digits = first < 0x80 ? 0 : first & 0x7f;
     const start = at + 2 + digits;

@@ -33,7 +33,7 @@ export async function scanRecords(
   const fits = (isBackoff: boolean | undefined) =>
     state === "failed" || isBackoff !== (only === "planned");
   let [scanned, records, bytes] = [0, 0, 0];
-  for (let cursor = after; ; ) {
+  for (let cursor = after; ;) {
     const { entries, count } = await source.page(state, cursor, pageKeys);
     const endAfter = (passed: number): ScanEnd => ({
       scanned: scanned + passed,

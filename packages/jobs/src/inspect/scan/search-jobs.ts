@@ -73,7 +73,7 @@ async function* all(source: JobSource<never>, after: string | undefined): AsyncI
   const { dataPrefix } = source;
   const span = { ...spanOf(dataPrefix) };
   if (after !== undefined) span.end = dataPrefix + keyEndOf(after);
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await source.range(span, { limit: pageJobs, order: "descending" });
     for (const [at, { key, value: data }] of page.entries.entries()) {
       span.end = textOf(key);
@@ -98,10 +98,10 @@ async function* inState<State extends InspectedState>(
   state: State,
   after: string | undefined,
 ): AsyncIterable<Candidate> {
-  for (let [cursor, left] = [after, 1]; left > 0; ) {
+  for (let [cursor, left] = [after, 1]; left > 0;) {
     const { entries, count } = await source.page(state, cursor, pageJobs);
     left = count;
-    for (const rest = [...entries]; rest.length > 0; ) {
+    for (const rest = [...entries]; rest.length > 0;) {
       const part = rest.splice(0, countWithin(rest, PAGE_BYTES_MAX));
       const values = await source.data(part.map(({ id }) => id));
       for (const [at, entry] of part.entries()) yield { ...entry, data: values[at], left: --left };

@@ -73,7 +73,7 @@ export class OutputWriter {
     if (pending.length === 0) return;
     try {
       this.#log ??= new OutputLog(token, await steps.loadOutput());
-      for (let at = 0; at < pending.length && !this.#log.isAtLimit; )
+      for (let at = 0; at < pending.length && !this.#log.isAtLimit;)
         at = await this.#write(pending, at, false);
       if (this.#log.isAtLimit)
         this.#stop(

@@ -384,7 +384,7 @@ export class AttemptStore implements StepStore {
     const attempt = this.#attempt;
     const { lost } = attempt.claim.membership.lease;
     let backoff: Backoff | undefined;
-    for (let failedWrites = 0; (terms?.outlasts || !attempt.isOver) && !lost.aborted; ) {
+    for (let failedWrites = 0; (terms?.outlasts || !attempt.isOver) && !lost.aborted;) {
       const progress = { isInWrites: false };
       try {
         return await work(progress);

@@ -41,7 +41,7 @@ async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments)
     await outlastOlderWorkers(run, call, "hasOlderWorkers");
   if (attempts !== undefined && run.journal.loaded.children.size > 0)
     call.update({ mayUndo: true });
-  for (let pausesQueue = false; ; ) {
+  for (let pausesQueue = false; ;) {
     const { until } = call.entry;
     if (until !== undefined) {
       const keepsSlot = until - run.now() <= IN_SLOT_MS_MAX && !pausesQueue;

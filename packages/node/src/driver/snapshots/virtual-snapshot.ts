@@ -161,7 +161,7 @@ function asFile({ frozen, label }: Labeled, onClose: () => void): SnapshotFile {
       // A failed read ends the generator, so the next read must start a new one.
       next = Number.NaN;
       const bytes = new Uint8Array(Math.max(0, Math.min(length, label.bytes - position)));
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         if (rest.length === 0) rest = (await pieces.next()).value ?? rest;
         invariant(rest.length > 0, "a frozen state is shorter than when it was first encoded");
         const taken = rest.subarray(0, bytes.length - at);

@@ -60,7 +60,7 @@ export class StateHasher {
     const share = new FairShare(clock, lastApplied, () => 1);
     const digest = new Digest();
     let busyMs = 0;
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       await share.turn();
       if (this.#current !== state) return;
       const startMs = clock.nowMs();

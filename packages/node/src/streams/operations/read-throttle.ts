@@ -4,8 +4,7 @@ import { Fifo } from "../../driver/fifo.js";
 
 /** An operation without side effects, which can safely be deferred or run again. */
 export type ReadOperation =
-  | Extract<DecodedSessionOperation, { readonly kind: "read" | "query" | "scan" }>
-  | SessionLongRead;
+  Extract<DecodedSessionOperation, { readonly kind: "read" | "query" | "scan" }> | SessionLongRead;
 
 /** A read that has not been answered yet. */
 export interface PendingRead<Operation extends ReadOperation = ReadOperation> {

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { STANDBY_CREDIT } from "@d-engine/client/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { ManualClock } from "../../../../storage/src/testing/manual-clock.js";
 import { renewalPath, renewInFile, writeTime } from "./renewal-file.js";
@@ -49,7 +49,7 @@ class Standoff {
   }
 }
 
-it("never expires a lease that its holder trusts, whatever stalls", () => {
+it("never expires a lease that its holder trusts, whatever stalls", async () => {
   const ms = fc.oneof(fc.integer({ min: 0, max: 1_500 }), fc.integer({ min: 0, max: 6_000 }));
   const steps = fc.array(fc.tuple(ms, fc.option(ms)), { minLength: 30, maxLength: 60 });
   const check = (plan: [number, number | null][]) => {
@@ -63,7 +63,7 @@ it("never expires a lease that its holder trusts, whatever stalls", () => {
   };
   // The second write starts in time, but ends after the host has found no file.
   const lateWrite: [number, number | null][] = [[8_900, 1_200]];
-  fc.assert(fc.property(steps, check), { examples: [[lateWrite]] });
+  await fc.assert(fc.property(steps, check), { examples: [[lateWrite]] });
 });
 
 it.each([6_000, 14_500, 19_500, 60_000])(

@@ -188,7 +188,7 @@ export class Http1Connection extends Duplex {
     if (from === pieces.length) return this.guard(done);
     let next = from;
     this.#socket.cork();
-    for (let bytes = 0; next < pieces.length - 1 && bytes + pieces[next]!.length < writeBytes; ) {
+    for (let bytes = 0; next < pieces.length - 1 && bytes + pieces[next]!.length < writeBytes;) {
       bytes += pieces[next]!.length;
       this.#socket.write(pieces[next++]!);
     }

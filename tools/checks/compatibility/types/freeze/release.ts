@@ -90,7 +90,7 @@ export class Release {
 
   #isValue(module: ts.Symbol, name: string): boolean {
     const found = this.checker.getExportsOfModule(module).find((symbol) => symbol.name === name);
-    for (let next = found; next !== undefined; ) {
+    for (let next = found; next !== undefined;) {
       const [declaration] = next.declarations ?? [];
       if (declaration === undefined || !compiler.isExportSpecifier(declaration)) break;
       if (compiler.isTypeOnlyExportDeclaration(declaration)) return false;

@@ -75,12 +75,7 @@ export function drawOrder(random: Prng, minutes: number): Omit<Order, "id" | "is
 }
 
 export type Incident =
-  | "upgrade"
-  | "deploy"
-  | "kill host"
-  | "kill guest"
-  | "restart guest"
-  | "lose machine";
+  "upgrade" | "deploy" | "kill host" | "kill guest" | "restart guest" | "lose machine";
 
 export interface PlannedIncident {
   readonly name: Incident;
