@@ -109,7 +109,10 @@ describe("Driver in a three-node cluster", () => {
     expect(lead.store.get(utf8("b"))).toBeUndefined();
   });
 
-  it("gives up a deposed leader's writes if the new leader's entries take long to arrive", async () => {
+  it.each([
+    { missed: "entries", entriesMin: 1 },
+    { missed: "entries and heartbeats", entriesMin: 0 },
+  ])("gives up a deposed leader's writes if it misses the $missed", async ({ entriesMin }) => {
     const cluster = await startCluster({ requestTimeoutMs: 60_000 });
     const { clock, network } = cluster;
     const lead = cluster.leader();
@@ -117,15 +120,15 @@ describe("Driver in a three-node cluster", () => {
     network.cut(lead.node.status().nodeId);
     const write = follow(lead.node.write(put("a", "lost")));
     await clock.advance(2);
-    const { nodeId } = await deposeLeader(cluster);
-    // Without a leader, nobody else could be asked for the outcome.
+    const { nodeId, fresh } = await deposeLeader(cluster);
+    // As long as it knows no later term, it waits.
     await clock.advance(5_000);
     network.disturb = (message, to) => {
-      const isHeld = to === nodeId && "entries" in message && message.entries.length > 0;
+      const isHeld = to === nodeId && "entries" in message && message.entries.length >= entriesMin;
       return isHeld ? [] : [{ message, delayMs: 1 }];
     };
     network.heal(nodeId);
-    await clock.advanceUntil(() => lead.node.status().leaderId !== undefined);
+    await clock.advanceUntil(() => lead.node.status().term === fresh.node.status().term);
     await clock.advance(1_900);
     expect(outcomeOf(write())).toBe("pending");
     await clock.advance(500);

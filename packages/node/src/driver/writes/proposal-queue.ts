@@ -78,9 +78,9 @@ export class ProposalQueue<Result> {
     return this.#queued.length > 0;
   }
 
-  /** Whether writes are waiting for their entries to be applied. */
-  get hasAccepted(): boolean {
-    return this.#accepted.length > 0;
+  /** The term of the newest writes that wait for their entries to be applied. */
+  get acceptedTerm(): Term | undefined {
+    return this.#accepted.peekLast()?.term;
   }
 
   /** Number of commands in the newest queued batch. */
@@ -220,7 +220,7 @@ export class ProposalQueue<Result> {
   abandon(): void {
     const error = new EngineError(
       "OUTCOME_UNKNOWN",
-      "the leader changed after the write was proposed, and this node is still catching up; " +
+      "the leader changed after the write was proposed, and this node has not caught up; " +
         "the write may have taken effect, so read before retrying",
     );
     const before = this.gauge.count;

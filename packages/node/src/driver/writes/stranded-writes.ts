@@ -2,11 +2,11 @@ import type { RaftNode, StateMachine } from "@d-engine/core";
 import type { ProposalQueue } from "./proposal-queue.js";
 
 interface Progress {
-  readonly node: Pick<RaftNode, "leaderId" | "isLeader" | "commitIndex">;
+  readonly node: Pick<RaftNode, "term" | "isLeader" | "commitIndex">;
   readonly stateMachine: Pick<StateMachine<unknown>, "lastApplied">;
 }
 
-type Proposals = Pick<ProposalQueue<unknown>, "hasAccepted" | "abandon">;
+type Proposals = Pick<ProposalQueue<unknown>, "acceptedTerm" | "abandon">;
 
 /** The first entries from a new leader normally arrive within a round trip. */
 const waitMsMax = 2_000;
@@ -14,8 +14,9 @@ const waitMsMax = 2_000;
 const tickMsMax = 500;
 
 /**
- * Gives up the writes of a former leader that needs long to catch up, as with a snapshot. A session can
- * then ask the new leader for their outcomes. Until it does, its later writes wait (rule: current-or-client).
+ * Gives up the writes of a former leader that does not catch up soon, because it needs a snapshot or is
+ * stopping. A session can then ask the new leader for their outcomes. Until it does, its later writes wait
+ * (rule: current-or-client).
  */
 export class StrandedWrites {
   readonly #progress: Progress;
@@ -41,7 +42,8 @@ export class StrandedWrites {
 
   get #isStranded(): boolean {
     const { node, stateMachine } = this.#progress;
-    if (!this.#proposals.hasAccepted || node.isLeader || node.leaderId === undefined) return false;
+    // While no later term is known, there is nobody else to ask.
+    if (node.isLeader || node.term <= (this.#proposals.acceptedTerm ?? node.term)) return false;
     // Entries that are committed here will soon show the outcomes.
     return stateMachine.lastApplied >= node.commitIndex;
   }
