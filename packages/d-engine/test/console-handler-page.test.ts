@@ -5,6 +5,7 @@ import { queue } from "@d-engine/jobs";
 import { getRequestListener } from "@hono/node-server";
 import type { RequestHandler } from "express";
 import { Hono } from "hono";
+import { mount } from "hono/mount";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { gate } from "../../jobs/test/engine-bed.js";
@@ -201,7 +202,7 @@ describe.skipIf(!hasChromium)("the console inside an application (needs Chromium
         return path === canonical ? await next() : redirect(canonical, 308);
       })
       // `mount` removes its path from the URL, and with it the difference between the spellings.
-      .mount("/admin", consoleFetchHandler(engine));
+      .all("/admin/*", mount(consoleFetchHandler(engine)));
     const server = createServer(getRequestListener(hono.fetch, { overrideGlobalObjects: false }));
     server.keepAliveTimeout = 600_000;
     return { server, urls, url: `http://${await serve(server)}/admin${end}` };

@@ -20,6 +20,9 @@ import { steps } from "./requests.js";
  */
 const stricter = /invalid value for enum field \w+: \\"|duplicate key given/;
 
+const parseError =
+  /^(?:proto:|invalid (?:character|escape sequence|surrogate pair)|unexpected EOF)/;
+
 /**
  * Two more documented differences, which a spelling fault can produce: a compaction at revision 0,
  * and a negative revision in a transaction's range. These requests are sent to neither server.
@@ -126,8 +129,7 @@ function shown({ status, text }: HttpResult, request: string): unknown {
     // The remaining time of a lease depends on the clock.
     if (name === "TTL") return Math.sign(Number(value));
     // Each parser has its own words for invalid JSON.
-    const isParseError =
-      name === "message" && /^(?:proto:|invalid character|unexpected EOF)/.test(`${value}`);
+    const isParseError = name === "message" && parseError.test(`${value}`);
     return isParseError ? "invalid JSON" : value;
   };
   const lines = text

@@ -2,7 +2,7 @@
 import { minifySync } from "rolldown/utils";
 
 /**
- * Minifies the body of a library's module. Keeps the comment that names its source, and the names of
+ * Minifies the body of a library's module. Names its source in a comment, and keeps the names of
  * functions and classes.
  * @param {string} path @param {string} code
  */
@@ -10,7 +10,7 @@ export function minified(path, code) {
   const mangle = { toplevel: false, keepNames: true };
   const { code: short, errors } = minifySync(path, code, { compress: false, mangle });
   if (errors.length > 0) throw new Error(`cannot minify ${path}: ${errors[0]?.message}`);
-  return `${/^\/\/ .*\n/m.exec(code)?.[0] ?? ""}${short}`;
+  return `// ${path}\n${short}`;
 }
 
 const protoLoader = "@grpc/proto-loader";

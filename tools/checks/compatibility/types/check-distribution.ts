@@ -69,6 +69,7 @@ function writeProject(project: string, distribution: Distribution): void {
   // Without a manifest the project belongs to the root package, so "d-engine" resolves to that.
   if (distribution === "packages") writeFileSync(join(project, "package.json"), "{}");
   const config = {
+    // The programs spell out inherited members, so this keeps the declarations that they were frozen with.
     extends: join(import.meta.dirname, "programs.tsconfig.json"),
     // Lets the same import statements compile to `require` in a .cts file.
     compilerOptions: { verbatimModuleSyntax: distribution === "packages" },
