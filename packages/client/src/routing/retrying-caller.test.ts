@@ -70,6 +70,7 @@ it.each([
 it.each([
   { addresses: ["a:1", "b:1"], ends: { revision: 7 } },
   { addresses: ["a:1"], ends: { code: "NODE_REMOVED" } },
+  { addresses: ["b:1"], options: { pin: { address: "a:1" } }, ends: { revision: 7 } },
 ])("takes a write from a removed member to another, if any ($addresses)", async (given) => {
   const clock = new VirtualClock();
   const call = async (address: string) =>
@@ -85,7 +86,8 @@ it.each([
     callsInFlightMax: 10,
   });
   const request = { kind: "write", command: new Uint8Array(1) } as const;
-  const ended = caller.run({ kind: "write", route: "leader", request }).catch((error) => error);
+  const write = { kind: "write", route: "leader", request } as const;
+  const ended = caller.run(write, given.options).catch((error) => error);
   await clock.advance(1_000);
   expect(await ended).toMatchObject(given.ends);
 });

@@ -112,7 +112,7 @@ export class RetryingCaller {
         if (first.kind === "failed") {
           if (options?.sendsOnce) {
             this.#leave();
-            const error = this.#errorOf(first.failure, operation.kind);
+            const error = this.#errorOf(address, first.failure, operation.kind);
             if (options.pin !== undefined) this.#learn(address, error);
             throw error;
           }
@@ -209,7 +209,7 @@ export class RetryingCaller {
   ): Promise<void> {
     const { clock, random } = this.#options;
     const { attempt, timeoutMs, deadlineMs, signal, said } = asked;
-    const error = this.#errorOf(failure, operation);
+    const error = this.#errorOf(address, failure, operation);
     this.#learn(address, error);
     const endMs = Math.min(deadlineMs, (this.#closingMs ?? deadlineMs) + drainMs);
     const remainingMs = endMs - clock.nowMs();
@@ -223,10 +223,11 @@ export class RetryingCaller {
   }
 
   /** A member that has left the cluster refuses every call, which the other members can still serve. */
-  #errorOf(failure: TransportFailure, operation: OperationKind): EngineError {
+  #errorOf(address: string, failure: TransportFailure, operation: OperationKind): EngineError {
     const error = errorOfFailure(failure, operation);
     const hasLeft = error.code === "NODE_REMOVED" || error.code === "NODE_REPLACED";
-    if (!hasLeft || this.#options.cache.addresses.length < 2) return error;
+    // The list may have lost this address since the call was sent.
+    if (!hasLeft || this.#options.cache.addresses.every((one) => one === address)) return error;
     return new EngineError("CLUSTER_UNAVAILABLE", error.message, { cause: error });
   }
 
