@@ -136,6 +136,26 @@ describe("Driver in a three-node cluster", () => {
     expect(lead.node.driver.metrics()).toMatchObject({ pendingProposals: 0, proposalsUnknown: 1 });
   });
 
+  it("closes a follower that is behind after a second, although a read is waiting", async () => {
+    const { clock, network, nodes, leader } = await startCluster({ closeTimeoutMs: 5_000 });
+    const lead = leader()!;
+    const { node } = nodes.find((one) => one !== lead)!;
+    network.disturb = (message, to) => {
+      const isHeld =
+        to === node.status().nodeId && "entries" in message && message.entries.length > 0;
+      return isHeld ? [] : [{ message, delayMs: 1 }];
+    };
+    follow(lead.node.write(put("k", "1")));
+    await clock.advance(50);
+    const read = follow(node.read([key], { consistency: "linearizable", timeoutMs: 60_000 }));
+    await clock.advance(50);
+    const closing = follow(node.driver.close());
+    await clock.advance(900);
+    expect([outcomeOf(read()), outcomeOf(closing())]).toEqual(["pending", "pending"]);
+    await clock.advance(200);
+    expect([outcomeOf(read()), outcomeOf(closing())]).toEqual(["CLOSED rejected", "resolved"]);
+  });
+
   it("times out every pending write whose log entry is never overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 400 });
     const lead = cluster.leader();

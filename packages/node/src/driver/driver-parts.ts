@@ -114,6 +114,7 @@ export class DriverParts<Result> {
       onClockJump: (byMs) => events.clockJumped(byMs),
       quiesce: () => this.#quiesce(),
       idle: () => this.requests.idle,
+      hasOnlyFollowerReads: () => this.requests.hasOnlyFollowerReads,
     });
   }
 

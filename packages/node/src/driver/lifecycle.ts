@@ -15,7 +15,15 @@ export interface LifecycleSetup extends TickerSetup {
   readonly closeTimeoutMs: number;
   /** Whether no call is pending. */
   readonly idle: () => boolean;
+  /** Whether the only pending calls are reads, on a node that is not the leader. */
+  readonly hasOnlyFollowerReads: () => boolean;
 }
+
+/**
+ * A follower that needs longer for a read is behind or cut off. Its callers ask the leader instead, and
+ * its guests have no host until it has closed.
+ */
+const followerReadsMsMax = 1_000;
 
 /**
  * Tracks the node's state and releases its resources exactly once, regardless of how the node
@@ -29,7 +37,7 @@ export class Lifecycle {
   #resolveClosed!: (error: Error | undefined) => void;
   #state: NodeState = "starting";
   #failure: Error | undefined;
-  #closeBeforeMs = 0;
+  #closingSinceMs = 0;
   #releasing = false;
 
   constructor(setup: LifecycleSetup) {
@@ -64,7 +72,7 @@ export class Lifecycle {
   beginClose(): void {
     invariant(this.#state === "running", () => `cannot close a node in state ${this.#state}`);
     this.#state = "closing";
-    this.#closeBeforeMs = this.#setup.clock.nowMs() + this.#setup.closeTimeoutMs;
+    this.#closingSinceMs = this.#setup.clock.nowMs();
     this.#ticker.review();
   }
 
@@ -73,10 +81,13 @@ export class Lifecycle {
     this.#ticker.review(dueMs);
   }
 
-  /** Whether the node is closing and either is idle or has reached its close timeout. */
+  /** Whether the node is closing and either is idle or has waited long enough for its calls. */
   get readyToEnd(): boolean {
     if (this.#state !== "closing" || this.#releasing) return false;
-    return this.#setup.idle() || this.#setup.clock.nowMs() >= this.#closeBeforeMs;
+    const { idle, hasOnlyFollowerReads, clock, closeTimeoutMs } = this.#setup;
+    if (idle()) return true;
+    const waitedMs = clock.nowMs() - this.#closingSinceMs;
+    return waitedMs >= closeTimeoutMs || (waitedMs >= followerReadsMsMax && hasOnlyFollowerReads());
   }
 
   /** Releases all resources after a close. */

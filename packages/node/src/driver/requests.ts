@@ -139,6 +139,12 @@ export class Requests<Result> {
     return this.#proposals.gauge.count + this.#reads.gauge.count + gauge.count === 0;
   }
 
+  get hasOnlyFollowerReads(): boolean {
+    return (
+      !this.#setup.node.isLeader && this.#proposals.gauge.count + this.#changes.gauge.count === 0
+    );
+  }
+
   /** Resolves when all currently pending calls have settled. */
   async settled(): Promise<void> {
     const waiting = [this.#proposals, this.#reads, this.#changes];
