@@ -48,6 +48,7 @@ export class Troubles {
       for (const one of this.#all)
         if (one.kind === "damage" && one.owner === owner && fromMs <= one.toMs)
           one.toMs += toMs - fromMs;
+    if (kind === "damage") trouble.toMs += Math.max(0, this.#stalledUntilMs(owner) - fromMs);
     this.#all.push(trouble);
     return trouble;
   }
@@ -78,6 +79,13 @@ export class Troubles {
   excuseLoss(process: SimulatedProcess, fromMs: number, toMs: number): boolean {
     const isPersonal = ({ kind }: Trouble) => kind === "block" || kind === "suspension";
     return this.#excuse(process, fromMs, toMs, (one) => !isPersonal(one) || one.owner === process);
+  }
+
+  #stalledUntilMs(owner: Trouble["owner"]): number {
+    const stalls = this.#all.filter(
+      (one) => one.owner === owner && /block|suspension/.test(one.kind),
+    );
+    return Math.max(0, ...stalls.map(({ toMs }) => toMs));
   }
 
   /** The troubles of another machine excuse nothing. */
