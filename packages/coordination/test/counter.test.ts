@@ -54,6 +54,25 @@ describe("counter on a client that writes exactly once", () => {
     expect([await run(one.add()), a.calls.at(-1)]).toEqual([5, "add"]);
   });
 
+  it("adds in the store if compare-and-swap keeps losing to the additions of others", async () => {
+    const one = counter(a, "n");
+    const spy = vi.spyOn(bed, "apply");
+    await run(one.add());
+    const [addition] = spy.mock.lastCall!.map((bytes) => bytes.slice());
+    spy.mockRestore();
+    const accept = refuseAdditions();
+    await run(one.add());
+    accept();
+    const apply = bed.apply.bind(bed);
+    vi.spyOn(bed, "apply").mockImplementation((bytes) => {
+      apply(addition!);
+      return apply(bytes);
+    });
+    const added = await run(one.add());
+    expect([a.calls.at(-2), a.calls.at(-1)]).toEqual(["txn", "add"]);
+    expect(added).toBe(await run(one.get()));
+  });
+
   it("waits for its additions when it closes, but not for a store that is gone", async () => {
     const [one, other] = [counter(a, "n"), counter(a, "n")];
     const added = follow(one.add());

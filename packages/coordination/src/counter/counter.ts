@@ -13,7 +13,7 @@ import {
   toBytes,
   traced,
 } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { closes, waits, withClient } from "../promised/with-client.js";
 import { constructorChecks } from "../recipe-checks.js";
@@ -219,7 +219,13 @@ export class Counter implements AsyncDisposable {
     try {
       const inStore = (session: ClientSession) => addInStore(client, session, key, batch);
       if (mayAddInStore(client) && (await this.#session.use(inStore))) return;
-      this.#known = await this.#session.use((one) => addBySwap(one, key, batch, this.#known));
+      const bySwap = (session: ClientSession) => addBySwap(session, key, batch, this.#known);
+      this.#known = await this.#session.use(bySwap).catch(async (error: unknown) => {
+        // The store may accept additions by now. Those of others take no turns, and win every conflict.
+        if (isEngineError(error, "RATE_LIMITED") && (await this.#session.use(inStore)))
+          return undefined;
+        throw error;
+      });
     } catch (error) {
       this.#known = undefined;
       for (const { reject } of batch) reject(error);
