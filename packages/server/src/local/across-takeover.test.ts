@@ -10,7 +10,8 @@ it.each([
   { name: "its outcome is unknown", code: "OUTCOME_UNKNOWN" as const, calls: 1 },
 ])("makes a call $calls times if $name", async ({ tookMs = 20_000, options, code, calls }) => {
   let count = 0;
-  const setTimer = (_: number, fire: () => void) => setImmediate(fire);
+  // A call that a socket's event has ended precedes the overdue timer by a turn of the event loop.
+  const setTimer = (_: number, fire: () => void) => setImmediate(() => setImmediate(fire));
   const slowCalls = new SlowCalls({ nowMs: () => count * tookMs, setTimer } as unknown as Clock);
   const error = new EngineError(code ?? "CLUSTER_UNAVAILABLE", "timed out");
   const call = async () => {

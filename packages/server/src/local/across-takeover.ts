@@ -1,5 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
+import { blocksCounted } from "./slow-calls.js";
 
 /** A process that keeps blocking must still learn that there is no host. */
 const repeatsAfterBlocksMax = 3;
@@ -21,8 +22,7 @@ export function acrossTakeover<T>(
   return call().catch(async (error: unknown) => {
     if (!isUnreachable(error)) throw error;
     const wasPaused = pausedUntilMs() > beforeMs;
-    // The timer that notices a block may run after the one that has ended the call.
-    if (!wasPaused) await new Promise<void>(nodeClock.defer);
+    if (!wasPaused) await blocksCounted(nodeClock);
     if (!wasPaused && (caller?.blocks === blocks || repeatsLeft === 0)) throw error;
     return acrossTakeover(call, options, pausedUntilMs, caller, repeatsLeft - (wasPaused ? 0 : 1));
   });

@@ -13,6 +13,14 @@ const groupMs = 100;
 /** A timer that is this late shows that this process was blocked. */
 const lateMs = 1_000;
 
+/**
+ * Resolves once `SlowCalls.blocks` is up to date. After a block, a socket's event and the callbacks that it
+ * defers run before the overdue timers.
+ */
+export function blocksCounted(clock: Pick<Clock, "defer">): Promise<void> {
+  return new Promise((resolve) => clock.defer(() => clock.defer(resolve)));
+}
+
 /** Notices calls that have been waiting for about two seconds, or 40 % of a shorter timeout. */
 export class SlowCalls {
   /** How often calls were slow because this process was blocked. */

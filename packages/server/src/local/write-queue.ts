@@ -17,6 +17,7 @@ import { type Clock, checkTimeout, EngineError, isEngineError, sleep } from "@d-
 import { Fifo } from "@d-engine/node";
 import type { HostSession } from "./host-session.js";
 import { type Finish, QueuedWrite, type WriteTiming } from "./queued-write.js";
+import { blocksCounted } from "./slow-calls.js";
 import { WaitingWrites } from "./waiting-writes.js";
 
 /** The state of a shared engine that decides where its writes go. */
@@ -400,8 +401,7 @@ export class WriteQueue {
   /** Finds out which of the failed writes were applied, and queues those that may be sent again. */
   async #recover(): Promise<void> {
     const { clock } = this.#setup;
-    // See the alarm.
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    await blocksCounted(clock);
     const writes = [...this.#sent].sort((a, b) => b.order - a.order);
     const open = writes.filter(({ isSettled }) => !isSettled);
     const doubted = writes.filter(({ state }) => state === "inDoubt");
