@@ -1,5 +1,5 @@
 import { strangeCharacter } from "@d-engine/platform/internal";
-import { CORE_SCHEMA, loadAll, mergeTag } from "js-yaml";
+import { CORE_SCHEMA, load, Type } from "js-yaml";
 import { readConfigText } from "../../../config/config-text.js";
 import { EtcdFlags, flagError } from "./etcd-flags.js";
 import { findFlag, type KnownFlag } from "./flag-table.js";
@@ -11,8 +11,12 @@ const SECTIONS: Readonly<Record<string, (key: string) => string>> = {
   "peer-transport-security": (key) => `peer-${key.replace(/^allowed-/, "cert-$&")}`,
 };
 
-/** YAML 1.1, which etcd reads, has merge keys. Its schema would turn a name such as 2024-01-01 into a date. */
-const schema = CORE_SCHEMA.withTags(mergeTag);
+/** The default schema would turn a name such as 2024-01-01 into a date. Merge keys are kept. */
+const schema = CORE_SCHEMA.extend({
+  implicit: [
+    new Type("tag:yaml.org,2002:merge", { kind: "scalar", resolve: (text) => text === "<<" }),
+  ],
+});
 
 /**
  * Reads etcd's YAML (or JSON) file. Like etcd, it accepts unknown keys, but not in a TLS section.
@@ -54,16 +58,14 @@ function readMapping(path: string): Readonly<Record<string, unknown>> {
     const strange = strangeCharacter(text);
     throw flagError(from, strange ? `${problem}; it contains ${strange}` : problem, fix);
   };
-  let documents: unknown[] = [];
+  let content: unknown;
   try {
     // With `json`, the last of two equal keys wins, as in etcd.
-    documents = loadAll(text, { schema, json: true });
+    content = load(text, { schema, json: true }) ?? {};
   } catch (error) {
     const [reason] = (error as Error).message.split(/:?\n/);
     refuse(`is not valid YAML (${reason})`, "fix the syntax");
   }
-  if (documents.length > 1) refuse("has several YAML documents", "keep only one");
-  const content = documents[0] ?? {};
   if (isMapping(content)) return content;
   return refuse("is not a YAML mapping", 'write lines such as "name: infra1"');
 }
