@@ -119,7 +119,9 @@ it("follows the growth guide under traffic, and then survives the loss of the fi
   }
   const accepted = customers.flatMap((customer) => customer.accepted);
   await eventually(shipped).toEqual(expect.arrayContaining(accepted));
-  await eventually(steps).toEqual(expect.arrayContaining(accepted.map((id) => `shipped ${id}`)));
+  await eventually(() => steps()).toEqual(
+    expect.arrayContaining(accepted.map((id) => `shipped ${id}`)),
+  );
   const repeated = steps().filter((step, at, all) => all.indexOf(step) < at);
   expect(repeated.filter((step) => stored.includes(step))).toEqual([]);
 

@@ -170,9 +170,9 @@ describe("an operation stream", () => {
     const results = await resultsOf(stream, 2);
     const answer = encodeKvQueryResult({ kind: "leases", ids: [5, 6] });
     const detail = encodeCommandResult({ kind: "deleted", deleted: 3 });
-    expect(results).toContainEqual({ kind: "query", id: 4, answer: Buffer.from(answer) });
+    expect(results).toContainEqual({ kind: "query", id: 4, answer: Uint8Array.from(answer) });
     expect(results).toContainEqual(
-      expect.objectContaining({ kind: "write", id: 5, detail: Buffer.from(detail) }),
+      expect.objectContaining({ kind: "write", id: 5, detail: Uint8Array.from(detail) }),
     );
     expect(test.node.queries).toEqual([{ kind: "leaseList" }]);
     expect(test.node.seen[0]?.options.consistency).toBe("linearizable");
