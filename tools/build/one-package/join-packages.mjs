@@ -71,7 +71,13 @@ export async function joinModules() {
     resolve: { conditionNames: ["d-engine-modules", "node", "default"] },
     plugins: [withEtcd, withPageFiles, decodedDescriptors],
     write: false,
-    output: { format: "cjs", preserveModules: true, comments: false, entryFileNames: "[name].cjs" },
+    output: {
+      format: "cjs",
+      exports: "named",
+      preserveModules: true,
+      comments: false,
+      entryFileNames: "[name].cjs",
+    },
   });
   const chunks = output.filter((file) => file.type === "chunk");
   const modules = chunks.map(({ fileName, code, isEntry }) => {
