@@ -194,7 +194,8 @@ describe.skipIf(process.platform !== "linux")(
       const { dataDir, host, guest, matching } = await usedDirectory(keeping);
       await host.call("saveSnapshot");
       const names = at === undefined ? matching(pattern) : [matching(pattern).at(at)!];
-      for (const name of names) rmSync(join(dataDir, name));
+      // The engine may still be removing the files that the snapshot has replaced.
+      for (const name of names) rmSync(join(dataDir, name), { force: true });
       for (const each of [host, guest]) {
         await expect.poll(() => each.closed).toMatchObject(lost);
         expect(names.some((name) => each.closed?.message?.includes(name))).toBe(true);
