@@ -42,7 +42,7 @@ export class StrandedWrites {
 
   get #isStranded(): boolean {
     const { node, stateMachine } = this.#progress;
-    // While no later term is known, there is nobody else to ask.
+    // Without a later term, there may be no new leader that knows the outcome.
     if (node.isLeader || node.term <= (this.#proposals.acceptedTerm ?? node.term)) return false;
     // Entries that are committed here will soon show the outcomes.
     return stateMachine.lastApplied >= node.commitIndex;
