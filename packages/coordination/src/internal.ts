@@ -42,8 +42,16 @@ export { isCheck, isClient } from "./recipe-checks.js";
 export { recipePrefix, recipesRoot } from "./recipe-keys.js";
 export { dateMsOf, internalsOf, loggerOf, pausedMsOf, runningOn, scopeOf } from "./recipe-ports.js";
 export { inTurn } from "./records/update-turns.js";
+export { type CronTimes, cronTimes } from "./schedule/cron-times.js";
 export { type MeasuredSchedule, measureSchedules } from "./schedule/measure-schedules.js";
 export { RUN_OUTCOMES } from "./schedule/run-totals.js";
 export type { Attempt, CommitPart } from "./transact/attempt.js";
+export {
+  type Carrier,
+  type Footprint,
+  sendCommits,
+  type UnsentCommit,
+} from "./transact/shared-commits.js";
+export { transactWith } from "./transact/transact.js";
 export { Turn } from "./transact/turn.js";
 export { checkIn } from "./validate/validator.js";

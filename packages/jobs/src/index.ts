@@ -50,6 +50,7 @@ export type {
   CancelOptions,
   ChangeOptions,
   FollowOptions,
+  GroupLimits,
   JobCounts,
   JobDefaults,
   JobError,
@@ -73,5 +74,11 @@ export type {
 } from "./api/job-types.js";
 export type { OutputEvent, OutputOptions } from "./api/output-types.js";
 export { Queue, queue } from "./api/queue.js";
+export type {
+  JobSchedule,
+  JobScheduleOptions,
+  SchedulePage,
+  SchedulesOptions,
+} from "./api/schedule-types.js";
 export type { SearchOptions, SearchPage } from "./api/search-types.js";
 export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";

@@ -45,7 +45,7 @@ export async function addBySwap(
       known = found?.kind === "range" ? parseCounter(what, found.entries) : undefined;
     }
   } finally {
-    turn.end();
+    void turn.end();
   }
   const message = `${attemptsMax} consecutive attempts to update ${what} conflicted with other writers`;
   throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });

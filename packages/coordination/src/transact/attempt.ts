@@ -28,6 +28,7 @@ import {
   selectionOf,
   spanOfSelection,
 } from "./key-spans.js";
+import type { Carrier, Footprint } from "./shared-commits.js";
 import { SnapshotReads } from "./snapshot-reads.js";
 import type {
   Transaction,
@@ -70,6 +71,8 @@ type PutStep = Omit<Extract<TxnStep, { readonly kind: "put" }>, "value"> & {
 export interface CommitPart {
   /** Called once the function has returned. Returns conditions, and steps for when all hold. */
   parts(): Promise<Required<TxnParts>>;
+  /** Adds the keys of `parts` to `footprint`. Returns false if single keys cannot describe them. */
+  describe?(footprint: Footprint): boolean;
   /** Called if a full store has refused `steps`. May return deletes that make up for them. */
   makeRoom?(
     steps: readonly TxnStep[],
@@ -230,7 +233,7 @@ export class Attempt implements Transaction {
   }
 
   /** Applies the writes if nothing that was read has changed. Resolves to whether it did. */
-  async commit(): Promise<boolean> {
+  async commit(carrier?: Carrier): Promise<boolean> {
     const attached: Required<TxnParts>[] = [];
     for (const part of this.#attached.values()) attached.push(await part.parts());
     const steps = [
@@ -242,12 +245,31 @@ export class Attempt implements Transaction {
     ];
     if (steps.length === 0) return !this.isUnconfirmed || (await this.confirm());
     const conditions = [...this.#reads.conditions, ...attached.flatMap((part) => part.if)];
+    const parts = txnParts(conditions, steps);
+    const send = () => this.#send(parts);
     try {
-      return await this.#send(txnParts(conditions, steps));
+      if (carrier === undefined) return await send();
+      const footprint = () => this.#footprint();
+      return await carrier({
+        client: this.#client,
+        bounds: this.#bounds(),
+        parts,
+        footprint,
+        send,
+      });
     } catch (error) {
       if (!isFull(error)) throw error;
-      return await this.#sendWithRoom(txnParts(conditions, steps), error);
+      return await this.#sendWithRoom(parts, error);
     }
+  }
+
+  #footprint(): Footprint | undefined {
+    const reads = this.#reads.keys;
+    if (reads === undefined || this.#cleared.length > 0) return undefined;
+    const footprint = { reads, writes: [...this.#writes.keys()], signals: [] };
+    return this.#attached.values().every((part) => part.describe?.(footprint))
+      ? footprint
+      : undefined;
   }
 
   async #send(parts: TxnParts): Promise<boolean> {

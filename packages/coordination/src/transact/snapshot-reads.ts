@@ -93,6 +93,11 @@ export class SnapshotReads {
     return [...ofKeys, ...ofSpans];
   }
 
+  /** The keys that were read, or `undefined` if a range was. */
+  get keys(): string[] | undefined {
+    return this.#spans.length > 0 ? undefined : [...this.#keys.keys()];
+  }
+
   /** Resolves to whether all that was read was current at one moment since the attempt began. */
   async confirm(): Promise<boolean> {
     if (!this.isUnconfirmed) return true;

@@ -16,6 +16,7 @@ import { gateOf } from "../promised/start-gate.js";
 import { isClient } from "../recipe-checks.js";
 import { pausedMsOf, runningOn } from "../recipe-ports.js";
 import { Attempt } from "./attempt.js";
+import type { Carrier } from "./shared-commits.js";
 import type { Transaction } from "./transaction.js";
 import { Turn } from "./turn.js";
 
@@ -78,6 +79,16 @@ export async function transact<T>(
   checkTransact({ client, work, options });
   if ("then" in client)
     return await gateOf(client).call(options, (given, left) => transact(given, work, left));
+  return await transactWith(client, work, options);
+}
+
+/** Like `transact`, with checked arguments. `carrier` sends the commit of the first attempt. */
+export async function transactWith<T>(
+  client: CoordinationClient,
+  work: (tx: Transaction) => Promise<T> | T,
+  options: TransactOptions | undefined,
+  carrier?: Carrier,
+): Promise<T> {
   const { signal, timeoutMs: given } = options ?? {};
   const timeoutMs = checkTimeout(given ?? TRANSACT_TIMEOUT_MS);
   const clock = AbstractKvClient.clockOf(client);
@@ -95,7 +106,7 @@ export async function transact<T>(
         signal?.throwIfAborted();
         turn.beginAttempt();
         const attempt = new Attempt(client, bounds, turn, attempts === 1);
-        const done = await runAttempt(attempt, work, signal);
+        const done = await runAttempt(attempt, work, signal, attempts === 1 ? carrier : undefined);
         if (done !== undefined) return done.result;
         // This member may just have lagged, which is no reason to wait or to give up.
         if (attempt.isUnconfirmed) continue;
@@ -107,7 +118,7 @@ export async function transact<T>(
         if (!turn.retryNow) await sleep(clock, delayMs, { signal });
       }
     } finally {
-      turn.end();
+      void turn.end();
     }
   });
 }
@@ -117,6 +128,7 @@ async function runAttempt<T>(
   attempt: Attempt,
   work: (tx: Transaction) => Promise<T> | T,
   signal: AbortSignal | undefined,
+  carrier: Carrier | undefined,
 ): Promise<{ readonly result: T } | undefined> {
   let result: T;
   try {
@@ -133,7 +145,7 @@ async function runAttempt<T>(
   }
   attempt.end();
   try {
-    return !attempt.isStale && (await attempt.commit()) ? { result } : undefined;
+    return !attempt.isStale && (await attempt.commit(carrier)) ? { result } : undefined;
   } catch (error) {
     if (await isDueToLag(attempt, error, signal)) return undefined;
     throw error;

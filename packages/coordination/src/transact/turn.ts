@@ -59,13 +59,13 @@ export class Turn {
     return result;
   }
 
-  /** Call when the loop ends. Gives an unused turn back, with a commit that has no steps. */
-  end(): void {
-    if (this.#awaited === undefined) return;
+  /** Call when the loop ends. Gives an unused turn back, with a commit that has no steps. Never rejects. */
+  end(): Promise<unknown> | undefined {
+    if (this.#awaited === undefined) return undefined;
     const { client, parts } = this.#awaited;
     const carrier = parts.if!.filter(canCarryClaim).slice(0, 1);
     // If this fails, the turn expires.
-    this.commit(client, { if: carrier }).catch(() => undefined);
+    return this.commit(client, { if: carrier }).catch(() => undefined);
   }
 }
 

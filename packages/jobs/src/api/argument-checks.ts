@@ -30,6 +30,7 @@ import type {
   CancelOptions,
   ChangeOptions,
   FollowOptions,
+  GroupLimits,
   JobDefaults,
   JobOptions,
   ListOptions,
@@ -41,6 +42,7 @@ import type {
   RetryOptions,
 } from "./job-types.js";
 import type { OutputOptions } from "./output-types.js";
+import type { JobScheduleOptions, SchedulesOptions } from "./schedule-types.js";
 import type { BatchOptions, WorkOptions } from "./worker-types.js";
 
 type ArgumentCheck = typeof isText;
@@ -80,6 +82,9 @@ const isName = checkOf(`a string of 1 to ${nameBytesMax} bytes of valid Unicode`
 const isRunAt = checkOf("a valid Date, or milliseconds since the epoch", (value) => {
   const ms = value instanceof Date ? value.getTime() : value;
   return typeof ms === "number" && ms >= 0 && ms <= TIME_MAX;
+});
+const isDeadline = checkOf("a valid Date", (value) => {
+  return isDate(value) && !Number.isNaN(value.getTime());
 });
 const isTransaction = checkOf("the tx of transact or onComplete", (value) => {
   return typeof value === "object" && value !== null && "attach" in value;
@@ -121,7 +126,12 @@ const defaultChecks: FieldChecks<JobDefaults> = {
   priority: isIntegerIn(-PRIORITY_MAX, PRIORITY_MAX),
   ...attemptChecks,
 };
-const childChecks: FieldChecks<ChildOptions> = { ...defaultChecks, runAt: isRunAt, group: isName };
+const childChecks: FieldChecks<ChildOptions> = {
+  ...defaultChecks,
+  runAt: isRunAt,
+  group: isName,
+  deadline: isDeadline,
+};
 const jobChecks: FieldChecks<JobOptions> = {
   ...childChecks,
   id: isName,
@@ -165,11 +175,14 @@ export const isListOptions = isOptions<ListOptions>({
 export const checkList = declareCall("list", { state: isState, options: isListOptions });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);
 export const checkHistory = declareOptions<CallOptions>("history", CALL_CHECKS);
-export const checkConfigure = declareCall("configure", {
+const isGroupConcurrency = isIntegerIn(1, 1_000);
+const isGroupLimits = isNested<GroupLimits>({ concurrency: isGroupConcurrency, rate: isRate });
+const checkSettings = declareCall("configure", {
   settings: isNested<QueueSettings>({
     concurrency: isIntegerIn(1, 1_000_000),
     rate: isRate,
-    groupConcurrency: isIntegerIn(1, 1_000),
+    group: isGroupLimits,
+    groupConcurrency: isGroupConcurrency,
     jobsMax: isIntegerIn(1, 5_000_000),
     stepsMax: isIntegerIn(1, 1_000_000),
     keep: isNested<NonNullable<QueueSettings["keep"]>>({
@@ -177,6 +190,38 @@ export const checkConfigure = declareCall("configure", {
       failed: isRetention,
     }),
   }),
+});
+
+/** Checks the argument of `configure`. */
+export function checkConfigure(settings: QueueSettings): void {
+  checkSettings({ settings });
+  const { concurrency } = settings.group ?? {};
+  if (concurrency === undefined) return;
+  // Elsewhere, `null` removes a limit. Groups always have this one.
+  isGroupConcurrency(concurrency, "configure", "group.concurrency");
+  const isSame = checkOf("left out if group.concurrency is set", (value) => value === concurrency);
+  isSame(settings.groupConcurrency ?? concurrency, "configure", "groupConcurrency");
+}
+
+export const checkSchedule = declareCall("schedule", {
+  id: isName,
+  cron: isText,
+  options: isOptions<JobScheduleOptions>({
+    ...attemptChecks,
+    priority: defaultChecks.priority,
+    group: isName,
+    timezone: isText,
+    missed: isOneOf("run", "skip"),
+    graceMs: checkOf("a positive number of milliseconds, or Infinity", (value) => {
+      return typeof value === "number" && value > 0;
+    }),
+    tx: isTransaction,
+  }),
+});
+export const checkSchedules = declareOptions<SchedulesOptions>("schedules", {
+  ...CALL_CHECKS,
+  limit: PAGE_CHECKS.limit,
+  after: isText,
 });
 const isErrorClasses = checkOf("a list of classes that extend Error", (value) => {
   return Array.isArray(value) && value.every((one) => typeof one === "function" && one.prototype);

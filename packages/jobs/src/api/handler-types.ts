@@ -11,6 +11,10 @@ export interface JobAttempt<Data> {
   readonly attempt: number;
   /** The number of the last attempt. It rises when a new step gives the failed attempts back. */
   readonly attemptsMax: number;
+  /** Set if the job was added with a deadline. */
+  readonly deadline?: Date;
+  /** The stored schedule that has added the job, and the time for which it did. */
+  readonly schedule?: { readonly id: string; readonly at: Date };
 }
 
 /** A job of a batch. It is a `Job` without steps. */

@@ -111,8 +111,12 @@ export interface QueueStatus<State extends string = JobState> {
     readonly concurrency: number | null;
     readonly rate: { readonly max: number; readonly perMs: number } | null;
     readonly groupConcurrency: number | null;
+    /** Set only if groups have a rate limit. */
+    readonly groupRate?: { readonly max: number; readonly perMs: number };
     readonly jobsMax: number | null;
   };
+  /** The number of stored schedules. Set only if there are any. */
+  readonly schedules?: number;
   /** Since when the oldest waiting job has waited. */
   readonly oldestWaitingAt: number | undefined;
   /** When the newest of the failed jobs failed. */

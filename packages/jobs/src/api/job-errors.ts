@@ -22,6 +22,15 @@ export class PermanentFailure extends Error {
   }
 }
 
+/** The error of a job that has not finished by its `deadline`. Users know it by its name. */
+export class DeadlineExceededError extends PermanentFailure {
+  override readonly name: string = "DeadlineExceededError";
+
+  constructor(deadline: number) {
+    super(`the job did not finish by its deadline, ${new Date(deadline).toISOString()}`);
+  }
+}
+
 export function isPermanent(error: unknown): boolean {
   return error instanceof Object && permanent in error;
 }

@@ -59,8 +59,8 @@ export interface JobOptions {
    */
   readonly priority?: number;
   /**
-   * Jobs of one group start in the order in which they were added or became due, `groupConcurrency`
-   * at a time. Groups take turns. Up to 400 bytes.
+   * Jobs of one group start in the order in which they were added or became due, and run one at a time
+   * unless the setting `group` allows more. Groups take turns. Up to 400 bytes.
    */
   readonly group?: string;
   /**
@@ -84,6 +84,12 @@ export interface JobOptions {
    * after each `sleep` or other wait.
    */
   readonly timeoutMs?: number;
+  /**
+   * The time by which the job must have finished, by the workers' clocks. A worker then fails the job
+   * with a `DeadlineExceededError`, whether it waits, sleeps or runs. The job gets no further attempt,
+   * and its steps are undone.
+   */
+  readonly deadline?: Date;
 }
 
 /** Options for `addMany`. */
@@ -194,6 +200,10 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly progress?: unknown;
   /** Set if the job is delayed until one of these ends. */
   readonly waitingFor?: readonly JobWait[];
+  /** Set if the job was added with a deadline. */
+  readonly deadline?: number;
+  /** The stored schedule that has added the job, and the time for which it did. */
+  readonly schedule?: { readonly id: string; readonly at: number };
   /** The job that has added this one as its child. */
   readonly parent?: { readonly queue: string; readonly id: string };
   /** Set once the job has begun to undo its steps. Meanwhile it is `waiting`, `active` or `delayed`. */
@@ -227,7 +237,8 @@ export interface JobReason {
    * - `no-worker`, `paused`: nothing takes jobs from the queue.
    * - `busy`: every slot of every worker has a job.
    * - `concurrency`, `rate`: the queue is at that limit.
-   * - `group`, `job`: another job with the same `group` or `dedupe` key comes first.
+   * - `group`: the job's group is at a limit, or an earlier job of it comes first.
+   * - `job`: another job with the same `dedupe` key comes first.
    * - `scheduled`, `backoff`, `sleep`: the job waits for a time.
    * - `signal`, `children`: a step of the job waits for a signal or message, or for children.
    * - `ready`: nothing holds the job back, and a worker has a free slot.
@@ -254,6 +265,8 @@ export interface JobReason {
   readonly until?: number;
   /** The id of the job in the same queue that comes first. */
   readonly behind?: string;
+  /** Set if the job's group has used up its `rate`, or all slots of a `concurrency` above 1. */
+  readonly groupLimit?: "concurrency" | "rate";
 }
 
 /** Something that a delayed job waits for. */
@@ -335,6 +348,20 @@ export interface Retention {
   readonly forMs?: number;
 }
 
+/** The limits of each group of a queue, across all processes. */
+export interface GroupLimits {
+  /**
+   * How many jobs of one group may be in progress, from 1 to 1,000. They still start in order.
+   * @defaultValue 1
+   */
+  readonly concurrency?: number;
+  /**
+   * At most `max` attempts (up to 100,000) of one group start within any `perMs` milliseconds.
+   * @defaultValue no limit
+   */
+  readonly rate?: { readonly max: number; readonly perMs: number } | null;
+}
+
 /** The stored settings of a queue. Omitted fields stay as they are; `null` removes a limit. */
 export interface QueueSettings {
   /**
@@ -347,10 +374,9 @@ export interface QueueSettings {
    * @defaultValue no limit
    */
   readonly rate?: { readonly max: number; readonly perMs: number } | null;
-  /**
-   * How many jobs of one group may be in progress, from 1 to 1,000.
-   * @defaultValue 1
-   */
+  /** The limits that each group has for itself. A group at its limit holds up no other. */
+  readonly group?: GroupLimits;
+  /** Another name for `group.concurrency`. */
   readonly groupConcurrency?: number;
   /**
    * The maximum number of unfinished jobs. Beyond it, `add` fails with `RATE_LIMITED`. Concurrent

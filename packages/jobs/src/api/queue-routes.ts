@@ -37,6 +37,12 @@ export function queueRoutes(name: string) {
       checkWorkInBatches({ handler, options, size: Object(options).size });
       return worker(call);
     },
+    schedule: waits({ data: 2 }),
+    getSchedule: waits({ bounds: 1 }),
+    schedules: waits({ bounds: 0 }),
+    pauseSchedule: waits(),
+    resumeSchedule: waits(),
+    removeSchedule: waits(),
     send: waits({ data: 2 }),
     post: waits({ data: 1 }),
     get: waits({ bounds: 1 }),

@@ -9,6 +9,7 @@ import { groupFailures } from "../inspect/scan/group-failures.js";
 import { sourceOf } from "../inspect/source-of.js";
 import { addJobs } from "../store/add-jobs.js";
 import { Bulk, type Repair } from "../store/bulk.js";
+import { configure } from "../store/configure.js";
 import { followJob } from "../store/follow-job.js";
 import { historySourceOf } from "../store/history-source.js";
 import { JobAdder } from "../store/job-adder.js";
@@ -31,12 +32,19 @@ import {
   cancelAll,
   cancelJob,
   changeJob,
-  configure,
   deleteQueue,
   removeAll,
   removeJob,
   retryJob,
 } from "../store/repairs.js";
+import {
+  listSchedules,
+  pauseSchedule,
+  planOf,
+  putSchedule,
+  readSchedule,
+  removeSchedule,
+} from "../store/schedules.js";
 import { cancelGracefully, runNow, sendSignal } from "../store/waits.js";
 import { Batches } from "../worker/batches.js";
 import { inlineHandlers } from "../worker/handlers.js";
@@ -60,6 +68,8 @@ import {
   checkQueue,
   checkRemoveAll,
   checkRetry,
+  checkSchedule,
+  checkSchedules,
   checkSend,
   checkWork,
   checkWorkInBatches,
@@ -95,6 +105,12 @@ import type {
 } from "./job-types.js";
 import type { OutputEvent, OutputOptions } from "./output-types.js";
 import { queueRoutes } from "./queue-routes.js";
+import type {
+  JobSchedule,
+  JobScheduleOptions,
+  SchedulePage,
+  SchedulesOptions,
+} from "./schedule-types.js";
 import type { SearchOptions, SearchPage } from "./search-types.js";
 import { checkFailures, checkListFilter, checkSearch, selectionOf } from "./selection-checks.js";
 import { isTracing, traceSend } from "./trace-spans.js";
@@ -154,7 +170,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or the data is not JSON, exceeds
    *   1 MiB or fails the check; `RATE_LIMITED` if the queue is full; `DISK_FULL` if the store is
-   *   full, and removing completed jobs cannot make room
+   *   full, and removing completed jobs cannot make room; `VERSION_MISMATCH` if the job has a `deadline`,
+   *   and all workers of the queue are too old for that
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);
@@ -182,6 +199,68 @@ export class Queue<Data = unknown, Result = unknown> {
       return prepareJob(job.data, job, this.#rules, { where: `addMany: jobs[${at}]`, now });
     });
     return prepared.length === 0 ? [] : await this.#add(prepared, options?.tx);
+  }
+
+  /**
+   * Stores a schedule that adds a job with `data` at each time of a cron expression. Any worker of the
+   * queue adds that job, exactly once. The handler finds the id and the time in `job.schedule`.
+   *
+   * A schedule with the same id is replaced, but stays paused if it was. So a program may call this at
+   * every start. A new expression applies from now on.
+   *
+   * @example
+   * await mails.schedule("digest-ann", "0 9 * * MON", { to: "ann@example.com" }, { timezone: "Europe/Berlin" });
+   * @throws EngineError `INVALID_REQUEST` if the id is empty or over 400 bytes, or the expression, time zone,
+   *   data or an option is invalid; `DISK_FULL`
+   */
+  async schedule(
+    id: string,
+    cron: string,
+    data: Data,
+    options?: JobScheduleOptions,
+  ): Promise<JobSchedule<Data>> {
+    checkSchedule({ id, cron, options });
+    const { plan, job } = planOf(id, cron, data, options ?? {}, this.#rules);
+    const put = (change: QueueChange) => putSchedule(change, id, plan, job);
+    return (await this.#changeSchedule(id, "change", put, options)) as JobSchedule<Data>;
+  }
+
+  /** Returns a stored schedule, or `undefined` if it does not exist. */
+  async getSchedule(id: string, options?: CallOptions): Promise<JobSchedule<Data> | undefined> {
+    checkId("getSchedule", id, options);
+    return (await readSchedule(this.#store, id, options)) as JobSchedule<Data> | undefined;
+  }
+
+  /**
+   * Lists the stored schedules, sorted by id.
+   *
+   * @example
+   * const { schedules } = await mails.schedules({ limit: 20 });
+   * for (const { id, nextAt } of schedules) console.log(id, nextAt);
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid, or any error of a read
+   */
+  async schedules(options?: SchedulesOptions): Promise<SchedulePage<Data>> {
+    checkSchedules(options);
+    return (await listSchedules(this.#store, options ?? {})) as SchedulePage<Data>;
+  }
+
+  /** Stops a schedule from adding jobs. Resolves to false if there is no such schedule. */
+  async pauseSchedule(id: string, options?: ChangeOptions): Promise<boolean> {
+    checkChange("pauseSchedule", id, options);
+    return await this.#changeSchedule(id, "move", (one) => pauseSchedule(one, id, true), options);
+  }
+
+  /** Undoes `pauseSchedule`. The times of the pause get no jobs. Resolves to false if there is no such schedule. */
+  async resumeSchedule(id: string, options?: ChangeOptions): Promise<boolean> {
+    checkChange("resumeSchedule", id, options);
+    const resume = (change: QueueChange) => pauseSchedule(change, id, undefined);
+    return await this.#changeSchedule(id, "move", resume, options);
+  }
+
+  /** Removes a schedule, but not the jobs that it has added. Resolves to false if there is no such schedule. */
+  async removeSchedule(id: string, options?: ChangeOptions): Promise<boolean> {
+    checkChange("removeSchedule", id, options);
+    return await this.#changeSchedule(id, "move", (one) => removeSchedule(one, id), options);
   }
 
   /**
@@ -476,7 +555,8 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Puts a failed job at the back of the queue, even if the queue is full. The job gets all its
-   * attempts again, and keeps its finished steps. The step that has failed the job runs again.
+   * attempts again, keeps its finished steps, and loses a `deadline` that has passed.
+   * The step that has failed the job runs again.
    * Failed and unfinished children continue too, with their ids and their finished steps.
    *
    * If the job has undone its steps, it starts at the first of them, with new idempotency keys. If an undo
@@ -572,7 +652,7 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Removes all jobs and the settings of the queue, and resolves to the number of jobs. Running jobs
+   * Removes all jobs, schedules and settings of the queue, and resolves to the number of jobs. Running jobs
    * are stopped, and no step is undone. The queue exists again as soon as a job is added, and for as long as it has workers.
    *
    * @throws EngineError as `retryAll` does. An interrupted call leaves the queue paused.
@@ -596,10 +676,11 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * await mails.configure({ concurrency: 20, rate: { max: 100, perMs: 1_000 } });
+   * await mails.configure({ group: { concurrency: 3, rate: { max: 10, perMs: 1_000 } } });
    * @throws EngineError `INVALID_REQUEST` if a setting is out of range
    */
   async configure(settings: QueueSettings): Promise<void> {
-    checkConfigure({ settings });
+    checkConfigure(settings);
     await this.#configure(settings);
   }
 
@@ -626,6 +707,19 @@ export class Queue<Data = unknown, Result = unknown> {
   ): Promise<boolean> {
     checkChange(call, id, options);
     return await changeJob(this.#store, id, repair, options?.tx ?? undefined);
+  }
+
+  /** Taking turns keeps the order of this process's calls. */
+  #changeSchedule<T>(
+    id: string,
+    how: "change" | "move",
+    work: (change: QueueChange) => Promise<T>,
+    options: ChangeOptions | undefined,
+  ): Promise<T> {
+    const store = this.#store;
+    const { client, keys } = store;
+    if (options?.tx) return store.changesIn(options.tx).inTurn(store, work);
+    return runningOn(client, () => inTurn(client, keys.schedule(id), {}, () => store[how](work)));
   }
 
   #inBulk(call: string, work: (bulk: Bulk) => Promise<void>): Promise<number> {

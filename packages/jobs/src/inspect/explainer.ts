@@ -3,6 +3,7 @@ import { assertNever } from "@d-engine/core";
 import type { JobReason } from "../api/job-types.js";
 import { numberAt } from "../core/sortable.js";
 import { isBackingOff, stepBackoffs } from "../store/backoff.js";
+import { readRateUse } from "../store/group-rate.js";
 import {
   EXTENDED,
   type JobRecord,
@@ -22,8 +23,10 @@ import type { QueueCapacity } from "./read-capacity.js";
 import {
   capacityReason,
   childrenReason,
+  counted,
   delayReason,
   failedReason,
+  groupRateReason,
   lostWorkerReason,
   overdueReason,
   timeText,
@@ -36,6 +39,9 @@ interface GroupFront {
   readonly nextId: string | undefined;
   /** A job that the others wait for. */
   readonly holder: JobHead | undefined;
+  readonly slots: number;
+  /** Set while the group's rate is used up. */
+  readonly retryAt: number | undefined;
 }
 
 /**
@@ -58,7 +64,12 @@ export class Explainer {
   async ofJob(job: JobHead): Promise<JobReason | undefined> {
     const reason = await this.#ofState(job);
     const { state = "declared", error } = job.record.undo ?? {};
-    return reason && state !== "declared" ? withUndo(reason, { state, error }) : reason;
+    if (reason === undefined) return undefined;
+    if (state !== "declared") return withUndo(reason, { state, error });
+    const { deadline = NEVER, finishedAt } = job.record;
+    if (finishedAt !== undefined || deadline > this.#store.now()) return reason;
+    const late = `Its deadline was ${timeText(deadline)}, so the next worker fails it.`;
+    return { ...reason, message: `${reason.message} ${late}` };
   }
 
   async #ofState({ id, record, active }: JobHead): Promise<JobReason | undefined> {
@@ -101,7 +112,7 @@ export class Explainer {
         : undefined;
     }
     const isReady = waiting.position < spanOf(keys.ready).end;
-    if (isReady || isPaused || workerCount === 0)
+    if (isReady || isPaused || workerCount === 0 || this.#capacity.areAllHeld)
       return this.#ofReady(waiting.isInTwin ? EXTENDED : undefined);
     const [job] = await readHeads(store, [store.idOf(waiting)], this.#options);
     const reason = job && (await this.ofJob(job));
@@ -111,7 +122,11 @@ export class Explainer {
   }
 
   #ofReady(version: number | undefined): JobReason {
-    const { workers, isPaused } = this.#capacity;
+    const { workers, isPaused, areAllHeld } = this.#capacity;
+    if (areAllHeld && !isPaused) {
+      const need = "A rate limit for groups needs a worker of 0.6.0 or later";
+      return { kind: "no-worker", message: `${need}, but the queue has only older ones.` };
+    }
     const areOld = workers.length > 0 && workers.every(({ slots }) => slots === undefined);
     if (version !== EXTENDED || !areOld || isPaused) return capacityReason(this.#capacity);
     const message = "The job needs a worker of 0.4.0 or later, but the queue has only older ones.";
@@ -121,6 +136,8 @@ export class Explainer {
   async #ofDelayed(record: JobRecord): Promise<JobReason> {
     const { runAt = NEVER, waits, attempts, attemptsMax, error } = record;
     if (runAt <= this.#store.now()) return overdueReason(runAt, this.#capacity);
+    const { groupRate } = this.#capacity.config;
+    if (record.isThrottled && groupRate) return groupRateReason(record.group!, groupRate, runAt);
     if (waits !== undefined) {
       const failedFirst = new Set([...stepBackoffs(record), ...waits]);
       const [first, ...rest] = await Promise.all(
@@ -200,8 +217,13 @@ export class Explainer {
   /** Resolves to `undefined` if the group does not hold the job back. */
   async #ofGroup(id: string, group: string): Promise<JobReason | undefined> {
     if (!this.#groups.has(group)) this.#groups.set(group, this.#readFront(group));
-    const { nextId, holder } = await this.#groups.get(group)!;
-    if (nextId === id || holder === undefined || holder.id === id) return undefined;
+    const { nextId, holder, slots, retryAt } = await this.#groups.get(group)!;
+    const { groupConcurrency, groupRate } = this.#capacity.config;
+    if (nextId === id || holder?.id === id) return undefined;
+    const isFull = slots >= groupConcurrency;
+    if (retryAt !== undefined && (!isFull || holder?.record.isThrottled))
+      return groupRateReason(group, groupRate!, retryAt);
+    if (holder === undefined) return undefined;
     const { record, active } = holder;
     const cause =
       active === undefined && record.state === "delayed"
@@ -213,15 +235,20 @@ export class Explainer {
     else if (active === undefined)
       rest = `That job is waiting too. ${this.#ofReady(record.version).message}`;
     const until = cause?.until === undefined ? {} : { until: cause.until };
-    return { kind: "group", message: `${place}. ${rest}`, behind: holder.id, ...until };
+    const reason = { kind: "group", message: `${place}. ${rest}`, behind: holder.id } as const;
+    if (groupConcurrency === 1 || !isFull) return { ...reason, ...until };
+    const limit = `The group is at its concurrency limit of ${counted(groupConcurrency, "job")}.`;
+    return { ...reason, message: `${reason.message} ${limit}`, groupLimit: "concurrency" };
   }
 
   async #readFront(group: string): Promise<GroupFront> {
     const store = this.#store;
     const prefix = store.keys.slots(group);
-    const [[next], slots] = await Promise.all([
+    const { groupRate } = this.#capacity.config;
+    const [[next], slots, rateUse] = await Promise.all([
       store.values([store.keys.next(group)], this.#options),
       store.read({ prefix }, { ...this.#options, limit: 1, keysOnly: true }),
+      groupRate && readRateUse(store, group, groupRate, this.#options),
     ]);
     const nextId = next && parse<NextEntry>(next).id;
     const holderId =
@@ -231,6 +258,6 @@ export class Explainer {
       holderId === undefined ? [] : [holderId],
       this.#options,
     );
-    return { nextId, holder };
+    return { nextId, holder, slots: slots.count, retryAt: rateUse?.retryAt };
   }
 }

@@ -30,15 +30,20 @@ const explainedAtOnce = 25;
 export async function readStatus(store: QueueStore): Promise<QueueStatus | undefined> {
   const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
   if (count === 0) return undefined;
-  const [summary, capacity] = await Promise.all([summarize(store), readCapacity(store)]);
+  const [summary, capacity, { count: schedules }] = await Promise.all([
+    summarize(store),
+    readCapacity(store),
+    store.read({ prefix: store.keys.schedule("") }, { countOnly: true }),
+  ]);
   const longestRunning = capacity.active === 0 ? undefined : await readLongestRunning(store);
   const { isPaused, workerCount, workers } = capacity;
-  const { concurrency, rate, groupConcurrency, jobsMax } = capacity.config;
+  const { concurrency, rate, groupConcurrency, groupRate, jobsMax } = capacity.config;
   return {
     ...summary,
     ...{ isPaused, workerCount, workers },
     ...(longestRunning && { longestRunning }),
-    limits: { concurrency, rate, groupConcurrency, jobsMax },
+    ...(schedules > 0 && { schedules }),
+    limits: { concurrency, rate, groupConcurrency, ...(groupRate && { groupRate }), jobsMax },
     reason: await new Explainer(store, capacity).ofQueue(),
   };
 }

@@ -1,6 +1,6 @@
 import { textOf } from "../store/job-record.js";
-import type { QueueConfig } from "../store/queue-config.js";
-import { parseConfig } from "../store/queue-config.js";
+import { knowsDeadlines } from "../store/older-workers.js";
+import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { readWorkers } from "./read-workers.js";
 import type { Capacity } from "./reasons.js";
@@ -8,6 +8,8 @@ import type { Capacity } from "./reasons.js";
 /** A queue's settings, and what they and its workers allow at the moment. */
 export interface QueueCapacity extends Capacity {
   readonly config: QueueConfig;
+  /** Whether the queue has workers, but its group rate holds all of them back. */
+  readonly areAllHeld: boolean;
 }
 
 export async function readCapacity(store: QueueStore): Promise<QueueCapacity> {
@@ -24,8 +26,10 @@ export async function readCapacity(store: QueueStore): Promise<QueueCapacity> {
   // The permit of a worker of 0.3.0 has no time.
   const takenAt = permits.entries[0] && Number(textOf(permits.entries[0].value));
   const until = rate && takenAt ? takenAt + rate.perMs : 0;
+  const cards = config.groupRate ? (await store.read({ prefix: keys.workers })).entries : [];
   return {
     config,
+    areAllHeld: cards.length > 0 && !cards.some(({ value }) => knowsDeadlines(value)),
     ...workers,
     isPaused: isPaused || isHandlersPause,
     pausedUntil: isHandlersPause ? pausedUntil : undefined,

@@ -44,6 +44,16 @@ function rateReason({ max, perMs, until }: NonNullable<Capacity["usedUpRate"]>):
   return { kind: "rate", message: `${limit} until ${timeText(until)}.`, until };
 }
 
+export function groupRateReason(
+  group: string,
+  rate: { readonly max: number; readonly perMs: number },
+  until: number,
+): JobReason {
+  const limit = `the rate limit of its group ${JSON.stringify(group)}, ${rateText(rate)}`;
+  const message = `It is held back by ${limit}, which is used up until ${timeText(until)}.`;
+  return { kind: "group", message, until, groupLimit: "rate" };
+}
+
 function slotsReason({ workers, workerCount, active }: Capacity): JobReason {
   const isKnown = workers.length === workerCount && workers.every(({ slots }) => slots);
   const slots = workers.reduce((sum, worker) => sum + (worker.slots ?? 0), 0);

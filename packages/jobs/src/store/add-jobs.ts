@@ -3,6 +3,7 @@ import { hasReplica, readReplica } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
 import { newOrder } from "../core/sortable.js";
+import { checkDeadlineSupport } from "./deadlines.js";
 import { addDeduped, countNewDeduped } from "./dedupe.js";
 import type { QueueReader } from "./draft.js";
 import { changed, type JobRecord, parseRecord } from "./job-record.js";
@@ -13,8 +14,8 @@ import { parseConfig } from "./queue-config.js";
 /** The number of unfinished jobs, which each change reads once. */
 const backlogs = new WeakMap<QueueChange, Promise<number>>();
 
-/** @throws EngineError `RATE_LIMITED` unless the queue has room for `count` more jobs */
-export async function checkRoom(change: QueueChange, count: number): Promise<void> {
+/** Returns how many more jobs the queue takes, which is negative if it has too many. */
+export async function readRoom(change: QueueChange): Promise<number> {
   const { store } = change;
   if (!backlogs.has(change)) {
     const open = store.read({ prefix: store.keys.open }, { countOnly: true });
@@ -24,12 +25,19 @@ export async function checkRoom(change: QueueChange, count: number): Promise<voi
     );
   }
   const [backlog, { config }] = await Promise.all([backlogs.get(change)!, change.basis()]);
-  const jobs = backlog + change.added.size;
-  if (count === 0 || jobs + count <= config.jobsMax) return;
+  return config.jobsMax - backlog - change.added.size;
+}
+
+/** @throws EngineError `RATE_LIMITED` unless the queue has room for `count` more jobs */
+export async function checkRoom(change: QueueChange, count: number): Promise<void> {
+  const room = await readRoom(change);
+  if (count === 0 || count <= room) return;
+  const { store, known } = change;
+  const { jobsMax } = known.config;
   throw new EngineError(
     "RATE_LIMITED",
-    `queue ${JSON.stringify(store.name)} has ${jobs} unfinished jobs, and ${count} more would ` +
-      `exceed jobsMax = ${config.jobsMax}; add workers, retry later, or raise it with configure()`,
+    `queue ${JSON.stringify(store.name)} has ${jobsMax - room} unfinished jobs, and ${count} more would ` +
+      `exceed jobsMax = ${jobsMax}; add workers, retry later, or raise it with configure()`,
   );
 }
 
@@ -40,6 +48,7 @@ export async function addJobs(
   tx?: Transaction,
 ): Promise<AddResult[]> {
   change.mayEvict = true;
+  if (jobs.some(({ record }) => record.deadline !== undefined)) await checkDeadlineSupport(change);
   const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
   if (tx && hasReplica(change.store.client) && jobs.every(({ record }) => !record.dedupe)) {
     const added = await addUnconfirmed(change, jobs, tx);

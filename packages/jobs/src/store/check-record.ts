@@ -27,7 +27,8 @@ function brokenRule(record: JobRecord): string | undefined {
   if (undo === "declared") {
     if (crashes > attempts) return "it has run too often";
     if (!isFinished && attempts === attemptsMax) return "it is unfinished, but has no attempt left";
-    if (isFinished && attempts === 0) return "it has finished without running";
+    const mayFailUnstarted = state === "failed" && record.deadline !== undefined;
+    if (isFinished && attempts === 0 && !mayFailUnstarted) return "it has finished without running";
     if (isFinished && record.undo) return "it has finished without undoing its steps";
   } else if (undo === "running" ? isFinished : state !== "failed")
     return "its undoing contradicts its state";

@@ -5,6 +5,7 @@
 
 import type { AddResult } from "../api/job-types.js";
 import { freshAttempts } from "./attempts.js";
+import { forgetDeadline, watchDeadline } from "./deadlines.js";
 import { markOrphans } from "./family.js";
 import { changed, type JobRecord, NEVER, type StoredJob } from "./job-record.js";
 import type { PreparedJob } from "./prepare-job.js";
@@ -72,13 +73,14 @@ export async function addDeduped(change: QueueChange, job: PreparedJob): Promise
 }
 
 async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): Promise<void> {
-  const { bytes, trace } = job.record;
+  const { bytes, trace, deadline } = job.record;
   const { dedupe, runAt, waits, startedAt } = old.record;
   const renewed = { ...dedupe!, order: change.order() };
   // The new data gets all its attempts.
   let fields: Partial<JobRecord> = {
     bytes,
     trace,
+    deadline,
     dedupe: renewed,
     ...freshAttempts(old.record),
     brood: undefined,
@@ -90,7 +92,8 @@ async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): P
     fields = { ...fields, dedupe: { ...renewed, dueAt, latestAt }, runAt: waits ? runAt : dueAt };
   }
   change.draft.put(change.store.keys.data(old.id), job.json);
-  await change.extend(old, fields);
+  forgetDeadline(change, old.id, old.record);
+  watchDeadline(change, old.id, await change.extend(old, fields));
 }
 
 /** Frees the key of a job that has ended, and lets the job behind it run. */

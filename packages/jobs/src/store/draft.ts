@@ -38,10 +38,14 @@ type Write =
 
 /** The conditions and writes of a transaction that is being built. A key's last write counts. */
 export class Draft {
-  readonly conditions: TxnCondition[] = [];
+  readonly conditions: TxnCondition[];
   readonly writes = new Map<string, Write>();
   readonly #nested: TxnStep[] = [];
   readonly #cleared: string[] = [];
+
+  constructor(conditions: readonly TxnCondition[] = []) {
+    this.conditions = [...conditions];
+  }
 
   require(...conditions: readonly TxnCondition[]): void {
     this.conditions.push(...conditions);
@@ -68,13 +72,34 @@ export class Draft {
     for (const key of this.writes.keys()) if (key.startsWith(prefix)) this.writes.delete(key);
   }
 
+  /** Whether it reads or deletes a range of keys. */
+  get hasRanges(): boolean {
+    return this.#cleared.length > 0 || this.conditions.some(({ key }) => typeof key !== "string");
+  }
+
   isCleared(key: string): boolean {
     return this.#cleared.some((prefix) => key.startsWith(prefix));
   }
 
-  /** Lets the store choose: `first` is applied if its conditions hold, and `otherwise` if not. */
-  either(first: Draft, otherwise: Draft): void {
-    this.#nested.push({ kind: "txn", ...txnParts(first.conditions, first.steps, otherwise.steps) });
+  /**
+   * Lets the store apply the first of the branches whose conditions hold, if any does. A branch overrides
+   * this draft's earlier write of the same key.
+   */
+  choose(branches: readonly Draft[]): void {
+    const otherwise: Write[] = [];
+    for (const branch of branches) {
+      for (const key of branch.writes.keys()) {
+        const earlier = this.writes.get(key);
+        if (earlier === undefined) continue;
+        this.writes.delete(key);
+        otherwise.push(earlier);
+        for (const { writes } of branches) if (!writes.has(key)) writes.set(key, earlier);
+      }
+    }
+    let rest: TxnStep[] = otherwise;
+    for (const { conditions, steps } of branches.toReversed())
+      rest = [{ kind: "txn", ...txnParts(conditions, steps, rest) }];
+    this.#nested.push(...rest);
   }
 
   get steps(): TxnStep[] {

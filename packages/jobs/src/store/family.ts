@@ -95,11 +95,11 @@ export async function reportToParent(
   const { id, brood: familyId, step } = children[0]!.record.parent!;
   const prefix = store.keys.children(familyId, step);
   const places = children.map(({ record }) => sortable(record.parent!.index));
-  const [open, orphans, ...entries] = await Promise.all([
+  const [open, values] = await Promise.all([
     store.read({ prefix }, { countOnly: true }),
-    change.value<Orphans>(store.keys.orphans + familyId),
-    ...places.map((place) => change.value<OpenChild>(prefix + place)),
+    change.values([store.keys.orphans + familyId, ...places.map((place) => prefix + place)]),
   ]);
+  const [orphans, ...entries] = values as [Orphans | undefined, ...(OpenChild | undefined)[]];
   const ended: Departure[] = [];
   for (const [at, child] of children.entries()) {
     const [entry, resultKey] = [entries[at], store.keys.results(id, step) + places[at]];

@@ -1,5 +1,8 @@
+import type { TxnCondition } from "@d-engine/client";
 import { newOrder } from "../core/sortable.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
+import { putDue } from "./due-keys.js";
+import { readRateUse } from "./group-rate.js";
 import { type NextEntry, parse, textOf, type WaitingEntry } from "./job-record.js";
 
 interface Standby {
@@ -8,27 +11,34 @@ interface Standby {
 }
 
 /**
- * What one transaction does to a group. Its jobs wait on standby, in order. The first of them is
- * admitted, which gives it a slot and makes it ready, when a slot is free and the job before it has
- * started. Only one job per group is ready for its first attempt, so they start in order whichever
- * workers claim them, and a large group is no longer in the line than a small one.
+ * What one transaction does to a group (rule: group-admission). Its jobs wait on standby, in order. The
+ * first of them is admitted, which gives it a slot and makes it ready, when a slot is free, the rate allows
+ * it, and the job before it has started. Only one job per group is ready for its first attempt, so they
+ * start in order whichever workers claim them, and a large group is no longer in the line than a small one.
+ *
+ * The store tests the limits when it commits, so changes to a busy group rarely conflict.
  */
 export class GroupChange {
   readonly #store: QueueReader;
+  readonly #draft: Draft;
   readonly #group: string;
   readonly #arrivals: Standby[] = [];
-  readonly #withdrawn = new Set<string>();
+  readonly #withdrawn: string[] = [];
+  /** The jobs that have started, or never will. */
+  readonly #started: string[] = [];
   #freedSlots = 0;
   #isNextRemoved = false;
   #mustAdvance = false;
 
-  constructor(store: QueueReader, group: string) {
+  constructor(store: QueueReader, draft: Draft, group: string) {
     this.#store = store;
+    this.#draft = draft;
     this.#group = group;
   }
 
   /** Adds a job to the end of the group. */
   arrive(key: string, entry: WaitingEntry): void {
+    this.#draft.put(key, JSON.stringify(entry));
     this.#arrivals.push({ key, entry });
   }
 
@@ -37,87 +47,151 @@ export class GroupChange {
     this.#mustAdvance = true;
   }
 
+  /** Notes that the handler of a job has been called, so that the job after it may start. */
+  started(id: string): void {
+    this.#started.push(id);
+    this.advance();
+  }
+
   /** Notes that the transaction deletes a standby key. */
   withdraw(key: string): void {
-    this.#withdrawn.add(key);
+    this.#withdrawn.push(key);
     this.advance();
   }
 
-  freeSlot(draft: Draft, id: string, { isNext }: { readonly isNext: boolean }): void {
+  freeSlot(id: string, { isNext }: { readonly isNext: boolean }): void {
     const { keys } = this.#store;
-    draft.delete(keys.slots(this.#group) + id);
+    this.#draft.delete(keys.slots(this.#group) + id);
     this.#freedSlots += 1;
-    if (isNext) draft.delete(keys.next(this.#group));
+    if (isNext) this.#draft.delete(keys.next(this.#group));
     this.#isNextRemoved ||= isNext;
-    this.advance();
+    this.started(id);
   }
 
-  async writeTo(draft: Draft, basis: Basis): Promise<void> {
-    const [first, ...rest] = this.#arrivals;
-    for (const { key, entry } of rest) draft.put(key, JSON.stringify(entry));
-    if (this.#mustAdvance) await this.#admitIfDue(draft, basis);
-    else if (first !== undefined) this.#admitIfIdle(draft, basis, first);
+  /**
+   * Completes the draft. With `mayDefer`, a change to the front of the group does not fail the commit, but
+   * leaves the admission to the committing worker.
+   */
+  seal(basis: Basis, mayDefer: boolean): Promise<void> | undefined {
+    if (this.#mustAdvance) return this.#admitIfDue(basis, mayDefer);
+    const [first] = this.#arrivals;
+    if (first !== undefined) this.#admitIfIdle(basis, first);
+    return undefined;
   }
 
   /** Reads nothing, so adding to a busy group never conflicts with its workers. */
-  #admitIfIdle(draft: Draft, basis: Basis, job: Standby): void {
+  #admitIfIdle(basis: Basis, job: Standby): void {
     const { keys } = this.#store;
-    const [admitted, held] = [new Draft(), new Draft()];
-    admitted.require(
-      { key: { prefix: keys.slots(this.#group) }, count: { less: basis.config.groupConcurrency } },
-      { key: keys.next(this.#group), exists: false },
-      { key: { prefix: keys.standby(this.#group) }, count: 0 },
-    );
-    this.#admit(admitted, basis, job.entry);
-    held.put(job.key, JSON.stringify(job.entry));
-    draft.either(admitted, held);
-    draft.put(keys.wake, "");
+    const { groupConcurrency, groupRate } = basis.config;
+    const slots = { prefix: keys.slots(this.#group) };
+    const isFirst: TxnCondition = { key: { prefix: keys.standby(this.#group) }, count: 0 };
+    // The group's `next` job has a slot too.
+    const branches = [this.#admission(basis, job, [isFirst, { key: slots, count: 0 }])];
+    if (groupConcurrency > 1) {
+      branches.push(
+        this.#admission(basis, job, [
+          isFirst,
+          { key: slots, count: { less: groupConcurrency } },
+          { key: keys.next(this.#group), exists: false },
+          { key: keys.starting(this.#group), exists: false },
+        ]),
+      );
+    }
+    if (groupRate) branches.push(this.#deferral(basis, [isFirst], this.#store.now()));
+    this.#draft.choose(branches);
   }
 
-  /** Requires only the facts that decide the outcome, to conflict as rarely as possible. */
-  async #admitIfDue(draft: Draft, basis: Basis): Promise<void> {
+  async #admitIfDue(basis: Basis, mayDefer: boolean): Promise<void> {
     const store = this.#store;
     const { keys } = store;
-    const slots = { prefix: keys.slots(this.#group) };
-    const standby = { prefix: keys.standby(this.#group) };
-    const next = keys.next(this.#group);
-    const [taken, unstarted, front] = await Promise.all([
-      store.read(slots, { countOnly: true }),
-      store.read(next, { countOnly: true }),
-      store.read(standby, { limit: this.#withdrawn.size + 1 }),
+    const { groupConcurrency, groupRate } = basis.config;
+    const [{ head, isHead }, hasStarted, rateUse] = await Promise.all([
+      this.#readHead(),
+      groupConcurrency > 1 ? this.#readStart() : undefined,
+      groupRate && readRateUse(store, this.#group, groupRate),
     ]);
-    const [arrival] = this.#arrivals;
-    if (arrival !== undefined) draft.put(arrival.key, JSON.stringify(arrival.entry));
-    const slotsMax = basis.config.groupConcurrency + this.#freedSlots;
-    if (taken.count >= slotsMax)
-      return draft.require({ key: slots, count: { greater: slotsMax - 1 } });
-    if (!this.#isNextRemoved) {
-      draft.require({ key: next, exists: unstarted.count > 0 });
-      if (unstarted.count > 0) return;
-    }
-    const at = front.entries.findIndex(({ key }) => !this.#withdrawn.has(textOf(key)));
-    const found = front.entries[at];
-    const head = found
-      ? { key: textOf(found.key), entry: parse<WaitingEntry>(found.value) }
-      : arrival;
-    if (found === undefined) draft.require({ key: standby, count: this.#withdrawn.size });
-    else {
-      const ahead = { start: standby.prefix, end: found.key };
-      draft.require({ key: found.key, exists: true }, { key: ahead, count: at });
-    }
-    if (head === undefined) return;
-    draft.require({ key: slots, count: { less: slotsMax } });
-    draft.delete(head.key);
-    this.#admit(draft, basis, head.entry);
-    draft.put(keys.wake, "");
+    const slotsMax = groupConcurrency + this.#freedSlots;
+    const isOpen: TxnCondition[] = [
+      { key: { prefix: keys.slots(this.#group) }, count: { less: slotsMax } },
+    ];
+    if (groupConcurrency > 1 && !this.#isNextRemoved)
+      isOpen.push({ key: keys.next(this.#group), exists: false });
+    if (hasStarted !== undefined) isOpen.push(hasStarted);
+    if (!mayDefer) this.#draft.require(...isHead);
+    const branches: Draft[] = [];
+    const retryAt = head && rateUse?.retryAt;
+    if (head === undefined) branches.push(new Draft(isHead));
+    else if (retryAt === undefined)
+      branches.push(this.#admission(basis, head, mayDefer ? [...isOpen, ...isHead] : isOpen));
+    if (mayDefer || (groupRate && head))
+      branches.push(this.#deferral(basis, isOpen, retryAt ?? store.now()));
+    if (mayDefer || head !== undefined) this.#draft.choose(branches);
   }
 
-  #admit(draft: Draft, { revision }: Basis, entry: WaitingEntry): void {
+  /** Finds the first job on standby, and the conditions under which it still is. */
+  async #readHead(): Promise<{ head: Standby | undefined; isHead: TxnCondition[] }> {
+    const withdrawn = this.#withdrawn;
+    const prefix = this.#store.keys.standby(this.#group);
+    const { entries } = await this.#store.read({ prefix }, { limit: withdrawn.length + 1 });
+    const at = entries.findIndex(({ key }) => !withdrawn.includes(textOf(key)));
+    const found = entries[at];
+    if (found === undefined)
+      return { head: this.#arrivals[0], isHead: [{ key: { prefix }, count: entries.length }] };
+    const key = textOf(found.key);
+    const written = this.#draft.writes.get(key);
+    const value = written?.kind === "put" ? Buffer.from(written.value) : found.value;
+    return {
+      head: { key, entry: parse<WaitingEntry>(value) },
+      isHead: [
+        { key, modRevision: found.modRevision },
+        { key: { start: prefix, end: key }, count: at },
+      ],
+    };
+  }
+
+  /** Deletes the group's `starting` key if it is outdated. Returns the condition that no job is starting. */
+  async #readStart(): Promise<TxnCondition> {
+    const store = this.#store;
+    const key = store.keys.starting(this.#group);
+    const [stored] = (await store.read(key)).entries;
+    if (stored === undefined) return { key, exists: false };
+    const id = parse<string>(stored.value);
+    // An older worker ends a job without deleting this key.
+    const isStarting =
+      !this.#started.includes(id) &&
+      (await store.read(store.keys.slots(this.#group) + id, { countOnly: true })).count > 0;
+    if (isStarting) return { key, exists: false };
+    const isUnchanged: TxnCondition = { key, modRevision: { less: stored.modRevision + 1 } };
+    const deletion = new Draft([isUnchanged]);
+    deletion.delete(key);
+    this.#draft.choose([deletion]);
+    return isUnchanged;
+  }
+
+  #admission({ revision, config }: Basis, job: Standby, conditions: TxnCondition[]): Draft {
     const { keys, clock } = this.#store;
-    const key = keys.readyAt(entry.priority, entry.version) + newOrder(clock, revision);
-    const next: NextEntry = { id: entry.id, key: keys.relative(key) };
-    draft.put(key, JSON.stringify(entry));
-    draft.put(keys.slots(this.#group) + entry.id, "");
-    draft.put(keys.next(this.#group), JSON.stringify(next));
+    const { id, priority, version } = job.entry;
+    const key = keys.readyAt(priority, version) + newOrder(clock, revision);
+    const next: NextEntry = { id, key: keys.relative(key) };
+    const branch = new Draft(conditions);
+    if (config.groupRate) {
+      const permits = { prefix: keys.groupPermits(this.#group) };
+      branch.require({ key: permits, count: { less: config.groupRate.max } });
+    }
+    branch.delete(job.key);
+    branch.put(key, JSON.stringify(job.entry));
+    branch.put(keys.slots(this.#group) + id, "");
+    branch.put(keys.next(this.#group), JSON.stringify(next));
+    this.#draft.put(keys.wake, "");
+    return branch;
+  }
+
+  /** Asks a worker to admit the group's next job at `time`. Without a rate limit, that is the committing one. */
+  #deferral({ config }: Basis, conditions: TxnCondition[], time: number): Draft {
+    const { keys, clock } = this.#store;
+    const branch = new Draft(conditions);
+    const due = { time, name: newOrder(clock, 0), value: { group: this.#group } };
+    putDue(branch, keys, "group", due, config.groupRate ? this.#draft : null);
+    return branch;
   }
 }

@@ -67,8 +67,8 @@ export class JobAdder {
       const results = await (calls.length === 1 ? this.#writeInParts(jobs) : this.#write(jobs));
       for (const call of calls) call.resolve(results.splice(0, call.jobs.length));
     } catch (error) {
-      // One job that is too large, or too many, must not fail the calls beside it.
-      if (calls.length > 1 && isAboutSize(error)) {
+      // A job that is refused, for example as too large, must not fail the calls beside it.
+      if (calls.length > 1 && isAboutOneCall(error)) {
         const half = calls.length >> 1;
         await this.#commit(calls.slice(0, half));
         await this.#commit(calls.slice(half));
@@ -139,9 +139,9 @@ export function batchesOf<Item>(
   return batches;
 }
 
-function isAboutSize(error: unknown): boolean {
-  const isRefusal = isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "RATE_LIMITED");
-  return isRefusal && error.outcome === "rejected";
+function isAboutOneCall(error: unknown): boolean {
+  const codes = ["INVALID_REQUEST", "RATE_LIMITED", "VERSION_MISMATCH"] as const;
+  return codes.some((code) => isEngineError(error, code) && error.outcome === "rejected");
 }
 
 /** The call has had an effect, so it must not be reported as refused. */

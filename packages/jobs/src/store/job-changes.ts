@@ -1,6 +1,6 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { type TxnParts, txnParts } from "@d-engine/client/internal";
-import type { CommitPart } from "@d-engine/coordination/internal";
+import type { CommitPart, Footprint } from "@d-engine/coordination/internal";
 import type { EngineError } from "@d-engine/core";
 import { releaseDeduped } from "./dedupe.js";
 import type { QueueReader } from "./draft.js";
@@ -27,7 +27,7 @@ export class JobChanges implements CommitPart {
   async inTurn<T>(store: QueueReader, work: (change: QueueChange) => Promise<T>): Promise<T> {
     const change = this.of(store);
     change.isShared = true;
-    const running = this.#turn.then(() => work(change));
+    const running = this.#turn.then(() => change.confirmBasis()).then(() => work(change));
     this.#turn = running.catch(() => undefined);
     this.#running.add(running);
     return await running.finally(() => this.#running.delete(running));
@@ -49,6 +49,10 @@ export class JobChanges implements CommitPart {
       for (const step of change.draft.steps) steps.push(step);
     }
     return txnParts(conditions, steps);
+  }
+
+  describe(footprint: Footprint): boolean {
+    return this.#queues.values().every((change) => change.describe(footprint));
   }
 
   async makeRoom(

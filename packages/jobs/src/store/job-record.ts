@@ -44,6 +44,11 @@ export interface JobRecord {
   readonly startedLast?: number | undefined;
   readonly backoff?: (Partial<BackoffPolicy> & { readonly fixedMs?: number }) | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly deadline?: number | undefined;
+  /** The stored schedule that has added the job, and the time for which it did. */
+  readonly schedule?: { readonly id: string; readonly at: number } | undefined;
+  /** Set while the job is delayed by the rate limit of its group. */
+  readonly isThrottled?: true | undefined;
   readonly uniqueForMs?: number | undefined;
   readonly trace?: TraceCarrier | undefined;
   /** The `link` of the span of the last run. */

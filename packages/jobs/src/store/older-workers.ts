@@ -16,6 +16,11 @@ export function lacksUndo(card: Uint8Array): boolean {
   return card.length > 0 && !parse<WorkerCard>(card).undoes;
 }
 
+/** Whether the value of a worker's key is that of 0.6.0 or later, which also knows schedules and group rates. */
+export function knowsDeadlines(card: Uint8Array): boolean {
+  return card.length > 0 && !lacksUndo(card);
+}
+
 /** Whether a worker that ignores journals could run the job. */
 export async function hasOlderWorkers(store: QueueReader, { claim }: StoredJob): Promise<boolean> {
   if (claim !== undefined && claim.entry.knows === undefined) return true;

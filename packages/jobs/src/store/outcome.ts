@@ -54,8 +54,10 @@ export type Outcome = { readonly lastSpan?: string } & (
       readonly failedStepSince?: number | undefined;
     }
   | { readonly kind: "crashed"; readonly error: JobError }
-  /** The job is handed back without counting the attempt, and so is a rate `permit` that it did not use. */
-  | { readonly kind: "released"; readonly permit?: string | undefined }
+  /** The job is handed back without counting the attempt, and so are the rate `permits` that it did not use. */
+  | { readonly kind: "released"; readonly permits?: readonly string[] }
+  /** Like `released`, for a job that its group's rate keeps from starting before `runAt`. */
+  | { readonly kind: "throttled"; readonly runAt: number; readonly permits: readonly string[] }
   /** The handler has thrown `RetryLater`. */
   | { readonly kind: "postponed"; readonly runAt: number; readonly pausesQueue: boolean }
   /** The error of a graceful cancellation has left the handler. */

@@ -22,7 +22,7 @@ export const PLAIN_BYTES_MAX = 256 * 1024;
 const learnMsMax = 25_000;
 
 /**
- * Adds jobs that have no group, delay or `dedupe` key in one round trip. A transaction must first read the
+ * Adds jobs that have no group, delay, deadline or `dedupe` key in one round trip. A transaction must first read the
  * settings, the backlog and a revision. An exchange checks the first two, and the store fills in the third.
  */
 export class PlainAdds {
@@ -42,7 +42,8 @@ export class PlainAdds {
     if (jobs.length > EXCHANGE_ENTRIES_MAX) return false;
     let bytes = 0;
     for (const { id, record } of jobs) {
-      if ((record.group ?? record.runAt ?? record.dedupe) !== undefined) return false;
+      if ((record.group ?? record.runAt ?? record.dedupe ?? record.deadline) !== undefined)
+        return false;
       // The store would take a zero byte in an id for the place of the revision.
       if (id !== undefined && (!mayBeNamed || /\0|\\u0000/.test(id))) return false;
       bytes += record.bytes;

@@ -61,11 +61,12 @@ export function prepareJob(
   const backoff = backoffOf(options.backoff ?? defaults?.backoff);
   const dedupe =
     (options.dedupe ?? undefined) === undefined ? undefined : dedupeOf(options, now, runAt);
+  const deadline = options.deadline ? Math.max(0, options.deadline.getTime()) : undefined;
   return {
     id: options.id ?? undefined,
     json,
     record: {
-      version: (dedupe ?? backoff?.fixedMs) === undefined ? PLAIN : EXTENDED,
+      version: (dedupe ?? backoff?.fixedMs ?? deadline) === undefined ? PLAIN : EXTENDED,
       state: "waiting",
       key: "",
       bytes: Buffer.byteLength(json),
@@ -76,6 +77,7 @@ export function prepareJob(
       group: options.group ?? undefined,
       backoff,
       timeoutMs: options.timeoutMs ?? defaults?.timeoutMs ?? undefined,
+      deadline,
       uniqueForMs: options.uniqueForMs ? Math.ceil(options.uniqueForMs) : undefined,
       trace: currentTrace(),
       runAt,

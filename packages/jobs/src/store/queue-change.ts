@@ -1,9 +1,13 @@
+import type { Footprint } from "@d-engine/coordination/internal";
 import { assertNever, invariant } from "@d-engine/core";
+import type { JobError } from "../api/job-types.js";
 import { delayMark } from "../core/delay-mark.js";
 import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
 import { failuresInARow, freshAttempts } from "./attempts.js";
+import { isBackingOff } from "./backoff.js";
 import { checkRecord } from "./check-record.js";
+import { forgetDeadline, watchDeadline } from "./deadlines.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
 import { withFailure } from "./failure-log.js";
 import { markOrphans } from "./family.js";
@@ -39,6 +43,8 @@ import { indexFor } from "./queue-keys.js";
 import { retryDelayMs } from "./retry-delay.js";
 import { causeOfUndoing, FAILED_UNDO_OFFSET, isUndoing, withUndoFailure } from "./undoing.js";
 
+const notDelayed = { runAt: undefined, waits: undefined, pause: undefined, isThrottled: undefined };
+
 type Failure = Extract<Outcome, { kind: "failed" | "crashed" }>;
 
 /** A job that has finished or was removed unfinished, and whose end concerns other jobs. */
@@ -60,6 +66,8 @@ export class QueueChange {
   mayEvict = false;
   /** Whether the transaction also runs the user's code, which may take any time and read anything. */
   isShared = false;
+  /** Whether the caller is a worker that checks `due/group/` after the commit. See `GroupChange.seal`. */
+  mayDefer = false;
   /** Whether jobs that end an attempt drop their earlier failures, to save space. */
   forgetsFailures = false;
   readonly departures: Departure[] = [];
@@ -73,6 +81,9 @@ export class QueueChange {
   #values: Map<string, Promise<string | undefined>> | undefined;
   #reading: Promise<Basis> | undefined;
   #basis: Basis | undefined;
+  #isBasisAssumed = false;
+  /** Whether the draft involves ranges of keys, apart from those of its groups. */
+  #hasRanges = false;
   #isLean = false;
 
   /** With a `basis`, ending the attempts of jobs that have no group or link needs no read. */
@@ -85,6 +96,36 @@ export class QueueChange {
   useReserve(): void {
     this.#isLean = this.forgetsFailures = true;
     this.draft.require(usingReserve(this.store.keys.prefix));
+  }
+
+  get usesReserve(): boolean {
+    return this.#isLean;
+  }
+
+  /** Takes the settings from a worker, whose watch keeps them up to date, instead of reading them. */
+  assumeBasis(basis: Basis): void {
+    this.#basis = basis;
+    this.#isBasisAssumed = true;
+  }
+
+  /** Reads the basis if it was only assumed. Its revision must be current for the order of new jobs. */
+  async confirmBasis(): Promise<void> {
+    if (!this.#isBasisAssumed) return;
+    this.#isBasisAssumed = false;
+    this.#basis = undefined;
+    await this.basis();
+  }
+
+  /** Takes an active job from its worker instead of reading it. The commit checks that nobody has changed it. */
+  assumeJob(job: ClaimedJob): void {
+    const { id, record, claim } = job;
+    const { keys } = this.store;
+    this.#jobs ??= new Map();
+    this.#jobs.set(id, job);
+    this.draft.require({ key: keys.active(id), modRevision: claim.token });
+    // A retry of its parent changes only the record of a child.
+    if (record.parent !== undefined)
+      this.draft.require({ key: keys.job(id), modRevision: { less: claim.token } });
   }
 
   /** Reads a job as this change has left it, and makes the commit depend on what it was before. */
@@ -134,6 +175,22 @@ export class QueueChange {
     return text === undefined ? undefined : parse<Value>(Buffer.from(text));
   }
 
+  /** Like `value` for several keys, with one read. Their values become part of the commit, so they must be short. */
+  values<Value>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+    this.#values ??= new Map();
+    const known = this.#values;
+    const unread = keys.filter((key) => !known.has(key) && !this.draft.writes.has(key));
+    const reading = unread.length > 0 ? this.store.values(unread) : undefined;
+    for (const [at, key] of unread.entries()) {
+      const text = reading!.then(({ [at]: value }) => {
+        this.draft.require(value === undefined ? { key, exists: false } : { key, value });
+        return value && textOf(value);
+      });
+      known.set(key, text);
+    }
+    return Promise.all(keys.map((key) => this.value<Value>(key)));
+  }
+
   async #readValue(key: string): Promise<string | undefined> {
     const [stored] = (await this.store.read(key)).entries;
     this.draft.require({ key, modRevision: stored?.modRevision ?? 0 });
@@ -159,7 +216,7 @@ export class QueueChange {
   promote(job: StoredJob, fields?: Partial<JobRecord>): void {
     const { keys } = this.store;
     const { key, waits, pause, priority } = job.record;
-    const ready = { ...fields, runAt: undefined, waits: undefined, pause: undefined };
+    const ready = { ...fields, ...notDelayed };
     if (waits === undefined) return this.reschedule(job, changed(job.record, ready));
     this.draft.delete(keys.prefix + key);
     this.#endPause(job.record);
@@ -202,10 +259,14 @@ export class QueueChange {
     this.#place(id, record);
   }
 
-  /** Gives a failed job a new set of attempts. It is ready, unless `fields` delay it. */
+  /** Gives a failed job a new set of attempts, and drops a deadline that has passed. `fields` may delay it. */
   revive(job: StoredJob, fields?: Partial<JobRecord>): void {
-    const fresh = { ...freshAttempts(job.record), finishedAt: undefined, ...fields };
-    this.reschedule(job, changed(job.record, fresh));
+    const { deadline: old = 0 } = job.record;
+    const deadline = old > this.store.now() ? old : undefined;
+    const fresh = { ...freshAttempts(job.record), finishedAt: undefined, deadline, ...fields };
+    const record = changed(job.record, fresh);
+    this.reschedule(job, record);
+    watchDeadline(this, job.id, record);
   }
 
   /** Changes fields of an unfinished job that do not affect its place, and makes it `EXTENDED`. */
@@ -269,8 +330,13 @@ export class QueueChange {
         if (record.undo!.isCanceled) return this.#erase(id, record);
         return this.#finish(id, changed(record, { undo: { state: "done" } }), "failed");
       case "released":
-        if (outcome.permit !== undefined) this.draft.delete(outcome.permit);
+        for (const permit of outcome.permits ?? []) this.draft.delete(permit);
         return this.#enqueue(id, record, keys.prefix + claim.entry.from);
+      case "throttled": {
+        for (const permit of outcome.permits) this.draft.delete(permit);
+        const throttled = changed(record, { startedAt: job.record.startedAt, isThrottled: true });
+        return this.#delay(id, throttled, outcome.runAt);
+      }
       case "crashed":
       case "failed":
         return this.#endFailure(job, record, outcome);
@@ -389,6 +455,23 @@ export class QueueChange {
     else await this.extend(job, this.#beginUndoing(record, true));
   }
 
+  /** Fails a job that is not active because of its deadline. One with steps to undo fails only after that. */
+  async expire(job: StoredJob, error: JobError): Promise<void> {
+    const { id, record } = job;
+    const isBetweenAttempts =
+      record.startedAt === undefined || (record.waits === undefined && isBackingOff(record));
+    const counted = changed(record, { attempts: record.attempts + Number(!isBetweenAttempts) });
+    const failure = isBetweenAttempts ? { error } : withFailure(counted, error, this.store.now());
+    const fields = { ...failure, attempts: counted.attempts, failedStep: undefined };
+    if (record.undo === undefined) {
+      await this.#withdraw(job);
+      return this.#finish(id, changed(record, { ...fields, ...notDelayed }), "failed");
+    }
+    const undoing = { ...fields, ...this.#beginUndoing(record, undefined) };
+    if (record.state === "delayed") this.promote(job, undoing);
+    else await this.extend(job, undoing);
+  }
+
   /** Removes a job. If a worker runs it, it is only marked, and keeps its slot until its attempt ends. */
   async remove({ id, record, claim }: StoredJob, { suspends = false } = {}): Promise<void> {
     const { keys } = this.store;
@@ -403,13 +486,18 @@ export class QueueChange {
       const afterCancel = suspends ? "suspend" : undefined;
       return this.markActive({ id, record, claim }, { isCanceled: true, afterCancel });
     }
+    await this.#withdraw({ id, record });
+    this.#erase(id, record, suspends);
+  }
+
+  /** Takes a job that is not active out of its index. */
+  async #withdraw({ id, record }: StoredJob): Promise<void> {
     const { key, isNext } = await this.#locate(id, record);
-    if (isNext) this.group(record.group!).freeSlot(this.draft, id, { isNext });
+    if (isNext) this.group(record.group!).freeSlot(id, { isNext });
     else if (isHeldBack(record)) this.group(record.group!).withdraw(key);
     this.#requireEntry(key);
     this.draft.delete(key);
     this.#endPause(record);
-    this.#erase(id, record, suspends);
   }
 
   /** Finds the index key of a job that is not active. Admitting a job of a group leaves its record as it was. */
@@ -431,7 +519,7 @@ export class QueueChange {
   }
 
   group(name: string): GroupChange {
-    const group = this.#groups.get(name) ?? new GroupChange(this.store, name);
+    const group = this.#groups.get(name) ?? new GroupChange(this.store, this.draft, name);
     this.#groups.set(name, group);
     return group;
   }
@@ -443,10 +531,27 @@ export class QueueChange {
       this.#basis = this.#reading = undefined;
       await this.basis();
     }
-    for (const [id, record] of this.added) this.#place(id, record);
+    for (const [id, record] of this.added) {
+      this.#place(id, record);
+      watchDeadline(this, id, record);
+    }
+    this.#hasRanges = this.draft.hasRanges;
     if (this.#groups.size === 0) return;
     const basis = await this.basis();
-    await Promise.all([...this.#groups.values()].map((one) => one.writeTo(this.draft, basis)));
+    await Promise.all([...this.#groups.values()].map((one) => one.seal(basis, this.mayDefer)));
+  }
+
+  /** Adds the keys of the sealed change to `footprint`. Returns false if single keys cannot describe it. */
+  describe({ reads, writes, signals }: Footprint): boolean {
+    const { keys } = this.store;
+    for (const { key } of this.draft.conditions) if (typeof key === "string") reads.push(key);
+    for (const [key, write] of this.draft.writes) {
+      const isSignal = write.kind === "put" && write.value === "" && key.startsWith(keys.live);
+      (isSignal ? signals : writes).push(key);
+    }
+    // This key stands for all those of a group.
+    for (const name of this.#groups.keys()) writes.push(keys.next(name));
+    return !this.#hasRanges;
   }
 
   /**
@@ -500,9 +605,9 @@ export class QueueChange {
     const delayed = changed(record, { state: "delayed", runAt });
     this.#index(id, delayed, keys.delayed, runAt, delayMark(isBackoff));
     this.draft.put(keys.delay, "");
-    // Its first start may not have been followed by the next admission yet.
-    if (record.hasSlot && this.known.config.groupConcurrency > 1)
-      this.group(record.group!).advance();
+    // Its start may not have been followed by the next admission yet.
+    if (record.hasSlot && !record.isThrottled && this.known.config.groupConcurrency > 1)
+      this.group(record.group!).started(id);
   }
 
   #finish(id: string, record: JobRecord, state: "completed" | "failed"): void {
@@ -515,6 +620,7 @@ export class QueueChange {
       brood: state === "failed" ? record.brood : undefined,
     });
     this.#leaveGroup(id, record);
+    forgetDeadline(this, id, record);
     if (record.version === EXTENDED) this.#depart(id, changed(record, { state }));
     const offset = record.undo?.state === "failed" ? FAILED_UNDO_OFFSET : 0;
     this.#index(id, finished, this.store.keys.finished(state), offset + finishedAt);
@@ -540,6 +646,7 @@ export class QueueChange {
   #deleteKeys(id: string, record: JobRecord, keepsJournal = false): void {
     const { keys } = this.store;
     this.#leaveGroup(id, record);
+    forgetDeadline(this, id, record);
     this.#jobs?.set(id, undefined);
     this.draft.delete(keys.job(id));
     this.draft.delete(keys.data(id));
@@ -556,7 +663,7 @@ export class QueueChange {
   }
 
   #leaveGroup(id: string, { group, hasSlot }: JobRecord): void {
-    if (hasSlot) this.group(group!).freeSlot(this.draft, id, { isNext: false });
+    if (hasSlot) this.group(group!).freeSlot(id, { isNext: false });
   }
 
   #index(id: string, record: JobRecord, index: string, time: number, mark = ""): void {

@@ -1,5 +1,10 @@
 import type { QueueSettings, Retention } from "../api/job-types.js";
-import { parse } from "./job-record.js";
+import { NEVER, parse } from "./job-record.js";
+
+export interface Rate {
+  readonly max: number;
+  readonly perMs: number;
+}
 
 /** The settings of a queue, with the defaults filled in. */
 export interface QueueConfig {
@@ -7,12 +12,21 @@ export interface QueueConfig {
   /** No job starts before this time, because a handler has asked for that. */
   readonly pausedUntil?: number | undefined;
   readonly concurrency: number | null;
-  readonly rate: { readonly max: number; readonly perMs: number } | null;
+  readonly rate: Rate | null;
   readonly groupConcurrency: number;
+  readonly groupRate?: Rate | undefined;
   readonly jobsMax: number;
   /** Unset until it is configured. Read it with `stepsMaxOf`. */
   readonly stepsMax?: number | undefined;
   readonly keep: { readonly completed: Required<Retention>; readonly failed: Required<Retention> };
+  /** Workers of 0.5.0 and earlier take no job before this time. */
+  readonly olderHeldUntil?: number | undefined;
+}
+
+/** Older workers are held back by the only means that they obey, a `pausedUntil` (rule: hold-older-workers). */
+export interface StoredConfig extends QueueConfig {
+  /** Set with such a `pausedUntil`: the pause that holds for all workers, or 0. */
+  readonly allPausedUntil?: number | undefined;
 }
 
 export type ConfigChange = QueueSettings & { readonly isPaused?: boolean };
@@ -32,7 +46,26 @@ const defaults: QueueConfig = {
 };
 
 export function parseConfig(stored: Uint8Array | undefined): QueueConfig {
-  return stored === undefined ? defaults : parse(stored);
+  return configOf(stored && parse(stored));
+}
+
+export function configOf(stored: StoredConfig = defaults): QueueConfig {
+  if (stored.allPausedUntil === undefined) return stored;
+  const { allPausedUntil, ...config } = stored;
+  // An older process may have resumed or paused the queue since.
+  const isHeld = config.pausedUntil === Math.max(allPausedUntil, olderHeldUntil(config));
+  return isHeld ? { ...config, pausedUntil: allPausedUntil || undefined } : config;
+}
+
+export function storedConfig(config: QueueConfig): StoredConfig {
+  const [heldUntil, allPausedUntil] = [olderHeldUntil(config), config.pausedUntil ?? 0];
+  if (heldUntil === 0) return config;
+  return { ...config, pausedUntil: Math.max(allPausedUntil, heldUntil), allPausedUntil };
+}
+
+/** Returns the time before which workers of 0.5.0 and earlier take no job. They would ignore a group's rate. */
+export function olderHeldUntil(config: QueueConfig): number {
+  return config.groupRate ? NEVER : (config.olderHeldUntil ?? 0);
 }
 
 /** Returns the most steps of a job, which is also the most signals or messages that it can be sent. */
@@ -41,14 +74,16 @@ export function stepsMaxOf({ stepsMax = 10_000 }: QueueConfig): number {
 }
 
 export function changedConfig(config: QueueConfig, change: ConfigChange): QueueConfig {
-  const { concurrency = config.concurrency, rate = config.rate, keep } = change;
+  const { concurrency = config.concurrency, rate = config.rate, group, keep } = change;
+  const { rate: groupRate = config.groupRate } = group ?? {};
   return {
     ...config,
     isPaused: change.isPaused ?? config.isPaused,
     pausedUntil: change.isPaused === false ? undefined : config.pausedUntil,
     concurrency,
     rate: rate && { max: rate.max, perMs: rate.perMs },
-    groupConcurrency: change.groupConcurrency ?? config.groupConcurrency,
+    groupConcurrency: group?.concurrency ?? change.groupConcurrency ?? config.groupConcurrency,
+    groupRate: groupRate ? { max: groupRate.max, perMs: groupRate.perMs } : undefined,
     jobsMax: change.jobsMax ?? config.jobsMax,
     stepsMax: change.stepsMax ?? config.stepsMax,
     keep: {

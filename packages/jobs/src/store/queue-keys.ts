@@ -11,6 +11,10 @@
  *   failed/TIME+ORDER          /
  *   slot/GROUP/ID              a job that counts toward `groupConcurrency`
  *   next/GROUP                 the one job of a group that has a slot but has not started
+ *   starting/GROUP             the id of the group's job that is claimed, but whose handler has not been called
+ *   permit/GROUP/ORDER         the start of an attempt that counts toward the group's rate, with a TTL
+ *   due/KIND/TIME+NAME         a deadline, or the next time of a schedule or a group; see due-keys.ts
+ *   schedule/ID, template/ID   a stored schedule; see schedules.ts
  *   unique/ID                  an id that is still refused, with a TTL
  *   dedupe/KEY                 the unfinished jobs with a `dedupe` key
  *   progress/ID                the last report of a job
@@ -31,6 +35,7 @@
  *   live/permit/ORDER          the start of an attempt that counts toward the rate limit, with a TTL
  *   live/{wake,delay,cancel}   written when a job becomes ready, is delayed, or is canceled
  *   live/orphans               written with an `orphans/` key
+ *   live/due/KIND              written with a `due/` key
  *
  * The indexes of ready, delayed, completed and failed jobs each have a twin, such as `failed-v2/`, for
  * jobs of version 2. Workers of 0.3.0 do not look there (rule: hidden-from-old-workers).
@@ -81,6 +86,8 @@ export class QueueKeys {
   readonly ready: string;
   readonly delayed: string;
   readonly actives: string;
+  readonly standbys: string;
+  readonly live: string;
   readonly config: string;
   readonly workers: string;
   readonly permits: string;
@@ -98,6 +105,8 @@ export class QueueKeys {
     this.ready = `${this.open}ready/`;
     this.delayed = `${this.open}delayed/`;
     this.actives = `${this.open}active/`;
+    this.standbys = `${this.open}standby/`;
+    this.live = prefix + LIVE;
     this.config = `${prefix}${LIVE}config`;
     this.workers = prefix + WORKERS;
     this.permits = `${prefix}${LIVE}permit/`;
@@ -210,7 +219,7 @@ export class QueueKeys {
   }
 
   standby(group: string): string {
-    return `${this.open}standby/${encodeURIComponent(group)}/`;
+    return `${this.standbys}${encodeURIComponent(group)}/`;
   }
 
   slots(group: string): string {
@@ -219,6 +228,32 @@ export class QueueKeys {
 
   next(group: string): string {
     return `${this.prefix}next/${group}`;
+  }
+
+  starting(group: string): string {
+    return `${this.prefix}starting/${group}`;
+  }
+
+  /** The prefix of the permits of a group, or of all groups. */
+  groupPermits(group?: string): string {
+    return `${this.prefix}permit/${group === undefined ? "" : `${encodeURIComponent(group)}/`}`;
+  }
+
+  /** The prefix of one index of due times, or of all. */
+  due(kind?: string): string {
+    return `${this.prefix}due/${kind === undefined ? "" : `${kind}/`}`;
+  }
+
+  dueWake(kind: string): string {
+    return `${this.prefix}${LIVE}due/${kind}`;
+  }
+
+  schedule(id: string): string {
+    return `${this.prefix}schedule/${id}`;
+  }
+
+  template(id: string): string {
+    return `${this.prefix}template/${id}`;
   }
 
   finished(state: "completed" | "failed"): string {

@@ -1,7 +1,12 @@
 import type { EngineClient, KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
 import { AbstractKvClient, isFull, type LazySession } from "@d-engine/client/internal";
-import { type Transaction, transact } from "@d-engine/coordination";
-import { type Attempt, dateMsOf } from "@d-engine/coordination/internal";
+import type { Transaction } from "@d-engine/coordination";
+import {
+  type Attempt,
+  type Carrier,
+  dateMsOf,
+  transactWith,
+} from "@d-engine/coordination/internal";
 import type { Clock } from "@d-engine/core";
 import { sessionOf } from "../core/queue-session.js";
 import { JobChanges } from "./job-changes.js";
@@ -59,10 +64,10 @@ export class QueueStore {
   change<T>(
     work: (change: QueueChange, tx: Transaction) => Promise<T>,
     signal?: AbortSignal,
+    carrier?: Carrier,
   ): Promise<T> {
-    return this.session.use((session) =>
-      transact(session, (tx) => work(this.changesIn(tx).of(this), tx), signal && { signal }),
-    );
+    const run = (tx: Transaction) => work(this.changesIn(tx).of(this), tx);
+    return this.session.use((session) => transactWith(session, run, signal && { signal }, carrier));
   }
 
   /** Like `change`, for a change that adds no job. A full store accepts it too. */

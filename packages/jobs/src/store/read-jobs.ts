@@ -114,7 +114,7 @@ export function infoOf(
   data: unknown,
   active?: ActiveEntry,
 ): JobInfo {
-  const { waits, parent, version, runAt, undo } = record;
+  const { waits, parent, version, runAt, undo, deadline, schedule } = record;
   const process = active && processOf(active.worker);
   return {
     id,
@@ -133,6 +133,8 @@ export function infoOf(
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
     ...(waits && { waitingFor: waits.map(({ why, failedAt, isJoined, ...wait }) => wait) }),
+    ...(deadline !== undefined && { deadline }),
+    ...(schedule && { schedule }),
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
     ...(undo &&
       undo.state !== "declared" && {

@@ -4,12 +4,12 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import type { JobState, RetryOptions } from "../api/job-types.js";
 import { HISTORY } from "../history/stored-history.js";
 import type { Bulk, Repair } from "./bulk.js";
+import { configure } from "./configure.js";
 import { reviveDeduped } from "./dedupe.js";
 import { changed } from "./job-record.js";
 import { refuseOlderWorkers } from "./older-workers.js";
 import { cancelOrphans } from "./orphans.js";
 import type { QueueChange } from "./queue-change.js";
-import { type ConfigChange, changedConfig, parseConfig, type QueueConfig } from "./queue-config.js";
 import type { QueueStore } from "./queue-store.js";
 import { planRewind } from "./rewind.js";
 import { resumedUndoing } from "./undoing.js";
@@ -107,7 +107,12 @@ export async function cancelAll(bulk: Bulk, state: JobState): Promise<void> {
 }
 
 export async function deleteQueue(bulk: Bulk): Promise<void> {
-  await bulk.commit((change) => configure(change, { isPaused: true }));
+  await bulk.commit(async (change) => {
+    const { keys } = change.store;
+    await configure(change, { isPaused: true });
+    for (const prefix of [keys.schedule(""), keys.template(""), keys.due("schedule")])
+      change.draft.clear(prefix);
+  });
   for (let pass = 0, before = -1; pass < deletePassesMax && bulk.changed > before; pass++) {
     before = bulk.changed;
     for (const state of ["active", "delayed", "waiting", "completed", "failed"] as const)
@@ -119,29 +124,21 @@ export async function deleteQueue(bulk: Bulk): Promise<void> {
     const records = { prefix: keys.job("") };
     if ((await store.read(records, { countOnly: true })).count === 0) {
       draft.require({ key: records, count: 0 });
-      draft.clear(`${keys.prefix}step/`);
+      for (const prefix of [`${keys.prefix}step/`, keys.due("deadline"), keys.due("group")])
+        draft.clear(prefix);
+      draft.clear(keys.starting(""));
+      for (const kind of ["deadline", "group"]) draft.delete(keys.dueWake(kind));
     }
     for (const key of [keys.config, keys.wake, keys.delay, keys.cancel, keys.orphaned])
       draft.delete(key);
     draft.clear(keys.unique(""));
     draft.clear(keys.permits);
+    draft.clear(keys.groupPermits());
+    if ((await store.read({ prefix: keys.due("schedule") }, { countOnly: true })).count === 0) {
+      draft.require({ key: { prefix: keys.due("schedule") }, count: 0 });
+      draft.delete(keys.dueWake("schedule"));
+    }
     draft.clear(keys.unconfirmed());
     draft.clear(keys.prefix + HISTORY);
   });
-}
-
-export async function configure(change: QueueChange, settings: ConfigChange): Promise<void> {
-  const key = change.store.keys.config;
-  const before = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
-  const after = JSON.stringify(changedConfig(before, settings));
-  // Programs configure their queues at every start, and each write interrupts the workers.
-  if (after !== JSON.stringify(before)) change.draft.put(key, after);
-}
-
-/** Keeps all jobs of the queue from starting before `pausedUntil`. */
-export async function pauseUntil(change: QueueChange, pausedUntil: number): Promise<void> {
-  const key = change.store.keys.config;
-  const config = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
-  if (pausedUntil > (config.pausedUntil ?? 0))
-    change.draft.put(key, JSON.stringify({ ...config, pausedUntil }));
 }

@@ -6,10 +6,11 @@
  * parent's family lets `cancelOrphans` release it.
  */
 import type { TxnStep } from "@d-engine/client";
+import type { QueueReader } from "./draft.js";
 import type { OpenChild } from "./family.js";
 import type { Entry } from "./job-record.js";
 import type { Departure, QueueChange } from "./queue-change.js";
-import type { QueueKeys } from "./queue-keys.js";
+import { type QueueKeys, spanOf } from "./queue-keys.js";
 
 /** The transaction's parts for the parent's queue and for the children's. */
 export interface Family {
@@ -31,6 +32,40 @@ export async function retainJournal(family: Family, { id, record }: Departure): 
 
 export async function isRetained(change: QueueChange, id: string): Promise<boolean> {
   return (await change.value(change.store.keys.retained(id))) !== undefined;
+}
+
+/** Other writes wait while a transaction removes journals, so it takes no more once they have this many keys. */
+const journalKeysMax = 2_000;
+const countedAtOnce = 16;
+
+/**
+ * Returns how many of these jobs one transaction may remove, which is at least one if there are any. A job
+ * that can have no journal is `undefined`.
+ */
+export async function countWithinJournals(
+  store: QueueReader,
+  ids: readonly (string | undefined)[],
+): Promise<number> {
+  const prefixes = ids.map((id) => (id === undefined ? undefined : store.keys.steps(id)));
+  const count = async (first: string, last = first) =>
+    (await store.read({ start: first, end: spanOf(last).end }, { countOnly: true })).count;
+  const sorted = prefixes.filter((one) => one !== undefined).sort(compareBytes);
+  // Jobs that have finished together are usually neighbors, so that one count covers them.
+  if (sorted.length === 0 || (await count(sorted[0]!, sorted.at(-1))) <= journalKeysMax)
+    return ids.length;
+  for (let at = 0, keys = 0; at < ids.length;) {
+    const part = prefixes.slice(at, at + countedAtOnce);
+    for (const size of await Promise.all(part.map((one) => (one ? count(one) : 0)))) {
+      keys += size;
+      if (keys > journalKeysMax) return Math.max(1, at);
+      at += 1;
+    }
+  }
+  return ids.length;
+}
+
+function compareBytes(a: string, b: string): number {
+  return a === b ? 0 : Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
 /** Returns the steps that remove a finished job, apart from its entry in the index. */

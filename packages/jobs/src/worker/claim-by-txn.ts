@@ -124,6 +124,8 @@ export async function claimByTxn(
       { kind: "put", key: keys.active(id), value: JSON.stringify(entries[at]) },
     ];
     if (group !== undefined) steps.push({ kind: "delete", keys: keys.next(group) });
+    if (group !== undefined && demand.config.groupConcurrency > 1)
+      steps.push({ kind: "put", key: keys.starting(group), value: JSON.stringify(id) });
     if (permits !== undefined)
       steps.push({
         kind: "put",

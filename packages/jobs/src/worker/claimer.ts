@@ -9,7 +9,8 @@ import type { CancelSignal } from "@d-engine/core";
 import { ExchangeSupport } from "../core/exchanges.js";
 import type { Membership } from "../core/presence.js";
 import { newOrder } from "../core/sortable.js";
-import { parse, type WaitingEntry } from "../store/job-record.js";
+import type { Basis } from "../store/draft.js";
+import { EXTENDED, parse, type WaitingEntry } from "../store/job-record.js";
 import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { type Claimed, claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
@@ -29,6 +30,14 @@ export interface Traded {
   /** Returns the new claims, or `undefined` if the response lacks some of their values. */
   readonly claims: () => Claim[] | undefined;
 }
+
+/** The attempts that an exchange ends, and those that end in the commits directly before it. */
+interface Ends {
+  readonly ended: readonly EndedAttempt[];
+  readonly others: readonly EndedAttempt[];
+}
+
+const noEnds: Ends = { ended: [], others: [] };
 
 interface ClaimerSetup extends Pick<Demand, "hidesClaims"> {
   readonly reserve: ReservePolicy;
@@ -82,6 +91,11 @@ export class Claimer {
     return isPaused || (pausedUntil !== undefined && this.#store.now() < pausedUntil);
   }
 
+  /** The settings, and a revision that no ready job is newer than, as far as this worker knows. */
+  get basis(): Basis {
+    return { config: this.config, revision: Math.max(this.#revision, this.#wakeRevision) };
+  }
+
   get needsTxn(): boolean {
     return this.#isStuck || this.#suspects.avoidsPrime || !this.support.isAvailable;
   }
@@ -126,10 +140,10 @@ export class Claimer {
   }
 
   /** Ends the attempts and claims up to `count` jobs, exactly once. */
-  exchange(membership: Membership, ended: readonly EndedAttempt[], count: number): Promise<Traded> {
+  exchange(membership: Membership, ends: Ends, count: number): Promise<Traded> {
     // Giving up would cost the worker its lease and all its jobs, so this waits as long as the lease lasts.
     const options = { signal: membership.lease.lostCheaply, timeoutMs: BLOCKED_MS_MAX };
-    return this.#trade(membership, ended, count, 0, (command) =>
+    return this.#trade(membership, ends, count, 0, (command) =>
       this.#store.session.use((session) => exchange(session, command, options)),
     );
   }
@@ -144,7 +158,7 @@ export class Claimer {
       timeoutMs: waitMs + responseTimeoutMs,
       signal: signal ?? membership.lease.lostCheaply,
     };
-    return this.#trade(membership, [], count, waitMs, (command) =>
+    return this.#trade(membership, noEnds, count, waitMs, (command) =>
       exchange(this.#store.client as AbstractKvClient, command, options),
     );
   }
@@ -174,7 +188,7 @@ export class Claimer {
 
   async #trade(
     membership: Membership,
-    ended: readonly EndedAttempt[],
+    { ended, others }: Ends,
     count: number,
     waitMs: number,
     send: (command: Exchange) => Promise<Exchanged>,
@@ -187,14 +201,13 @@ export class Claimer {
     const take = count === 0 ? undefined : takeOf(demand, sentAt, permits, waitMs === longWaitMs);
     const leavesSlots = ended.length > count || (ended.length > 0 && this.#suspects.isHolding);
     const wakes = leavesSlots && this.config.concurrency !== null;
-    const basis = { config: this.config, revision: this.#revision };
     const { revision, detail } = await send(
-      exchangeOf(store, basis, membership, {
+      exchangeOf(store, this.basis, membership, {
         ended,
         take,
         wakes,
         waitMs,
-        trimmed: this.#trims.due(ended),
+        trimmed: this.#trims.due(others.length === 0 ? ended : [...ended, ...others]),
       }),
     );
     const { applied: recorded, isTrimBehind, taken, stop, timeMs: startedAt } = detail;
@@ -208,7 +221,7 @@ export class Claimer {
       for (const { key: from, value, values } of taken) {
         if (values.length === 0) return undefined;
         const { id, bytes, since } = parse<WaitingEntry>(value);
-        const entry = { id, bytes, worker: membership.id, from, startedAt };
+        const entry = { id, bytes, worker: membership.id, knows: EXTENDED, from, startedAt };
         const permit = permits?.at(all.length, waitedMs);
         all.push(claimOf(id, { entry, token: revision }, values, membership, { permit, since }));
       }

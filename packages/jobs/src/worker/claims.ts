@@ -13,6 +13,7 @@ import {
 } from "../store/job-record.js";
 import type { Outcome } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
+import type { Permit } from "./start-window.js";
 
 /** A job that this worker has just claimed. */
 export interface Claim {
@@ -24,13 +25,30 @@ export interface Claim {
   readonly isSuspect: boolean;
   /** When the job began to wait, if the worker has seen its ready entry. */
   readonly since?: number | undefined;
-  /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
-  readonly permit: { readonly key: string | undefined; readonly startByMs: number } | undefined;
+  /** Set under the queue's rate limit. */
+  readonly permit: Permit | undefined;
 }
 
 export interface EndedAttempt {
   readonly claim: Claim;
   readonly outcome: Outcome | undefined;
+}
+
+/** One request takes no more attempts once their results have this size. */
+const sharedResultsMax = 512 * 1024;
+
+export function resultSizeOf({ outcome }: EndedAttempt): number {
+  return outcome?.kind === "completed" ? (outcome.result?.length ?? 0) : 0;
+}
+
+/** Returns how many of the first attempts one request may end. */
+export function countSharable(ended: readonly EndedAttempt[], countMax: number): number {
+  let [count, size] = [0, 0];
+  for (; count < Math.min(countMax, ended.length); count++) {
+    size += resultSizeOf(ended[count]!);
+    if (size > sharedResultsMax) return Math.max(1, count);
+  }
+  return count;
 }
 
 /** Returns the claim of a job that has just become active. `values` are its record and its data. */

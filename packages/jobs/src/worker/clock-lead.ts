@@ -16,8 +16,18 @@ export class ClockLead {
     this.#store = store;
   }
 
-  /** Resolves to 0 unless most members agree that this clock is far ahead. */
-  async leadMs(): Promise<number> {
+  /** The lead as it was last measured. */
+  get knownMs(): number {
+    return this.#last?.leadMs ?? 0;
+  }
+
+  /** Resolves to this clock's time, unless most members agree that it is far ahead. */
+  async now(): Promise<number> {
+    const leadMs = await this.#leadMs();
+    return this.#store.now() - leadMs;
+  }
+
+  async #leadMs(): Promise<number> {
     const { client, clock } = this.#store;
     const scope = scopeOf(client);
     if (scope?.memberClocks === undefined || scope.clusterState?.() === "alone") return 0;

@@ -1,16 +1,17 @@
 import { isFull } from "@d-engine/client/internal";
 import type { Transaction } from "@d-engine/coordination";
-import { retryBackoff } from "@d-engine/coordination/internal";
+import { type Carrier, retryBackoff } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { PermanentFailure } from "../api/job-errors.js";
 import type { WorkOptions } from "../api/worker-types.js";
+import { pauseUntil } from "../store/configure.js";
+import type { Basis } from "../store/draft.js";
 import type { JobChanges } from "../store/job-changes.js";
 import { type ClaimedJob, changed } from "../store/job-record.js";
 import { countUnread } from "../store/mailbox.js";
 import { leanOutcome } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { pauseUntil } from "../store/repairs.js";
 import { causeOfUndoing } from "../store/undoing.js";
 import { park } from "../store/waits.js";
 import { withinHookLimit } from "./hook-limit.js";
@@ -48,6 +49,65 @@ export interface EndingHooks<Data> {
   onUnread(id: string, count: number): void;
 }
 
+/** Lets the first try of a transaction rely on what its worker knows, and share a commit. */
+export interface Shortcut {
+  readonly basis: Basis;
+  readonly carrier: Carrier;
+}
+
+export interface FirstTry {
+  readonly shortcut?: Shortcut;
+  /** Whether an earlier commit of the outcome got no response. */
+  readonly mayBeRecorded?: boolean;
+}
+
+/** The result of `endTogether`. For each attempt, `ends` has its ending and its number of unread messages. */
+export type EndedTogether =
+  | { readonly kind: "recorded"; readonly ends: readonly (readonly [Ending, number])[] }
+  | { readonly kind: "refused" | "unknown" };
+
+/** After this many conflicts, the attempts end one by one, so that only some of them are held up. */
+const sharedTriesMax = 3;
+
+/**
+ * Records the outcomes of attempts that have no writes of the user in one transaction, together with what
+ * `more` changes. Never rejects: the attempts meet the same error again when they end alone.
+ */
+export async function endTogether<Data>(
+  store: QueueStore,
+  all: readonly RunningJob<Data>[],
+  { basis, carrier }: Shortcut,
+  more: (change: QueueChange) => void,
+): Promise<EndedTogether> {
+  let tries = 0;
+  const work = async (change: QueueChange, tx: Transaction): Promise<EndedTogether> => {
+    if (++tries > sharedTriesMax) return { kind: "refused" };
+    if (tries === 1) assume(change, basis, all);
+    more(change);
+    const commit = { change, changes: store.changesIn(tx), tx, detail: "whole" } as const;
+    const ends = all.map(async (running) => {
+      const progress = newProgress();
+      const ending = await record({ running, onFailed: undefined }, commit, progress);
+      return [ending, progress.unread] as const;
+    });
+    return { kind: "recorded", ends: await Promise.all(ends) };
+  };
+  try {
+    return await store.change(work, all[0]?.claim.membership.lease.lost, carrier);
+  } catch (error) {
+    return { kind: isEngineError(error) && error.outcome === "rejected" ? "refused" : "unknown" };
+  }
+}
+
+function assume<Data>(change: QueueChange, basis: Basis, all: readonly RunningJob<Data>[]): void {
+  change.assumeBasis(basis);
+  for (const running of all) if (running.knowsJob) change.assumeJob(running.claim.job);
+}
+
+function newProgress(): Progress {
+  return { isInWrites: false, hasCommitted: false, unread: 0 };
+}
+
 /**
  * Records the outcome of an attempt in a transaction of its own, with the writes of `onComplete` or
  * `onFailed`, and with all that it means for other jobs. Retries for as long as the worker's lease lasts.
@@ -58,17 +118,20 @@ export async function endAttempt<Data>(
   store: QueueStore,
   running: RunningJob<Data>,
   hooks: EndingHooks<Data>,
+  first: FirstTry,
 ): Promise<Ending> {
   const { lost } = running.claim.membership.lease;
   const backoff = retryBackoff(store.clock);
-  let isInDoubt = false;
+  let { shortcut, mayBeRecorded: isInDoubt = false } = first;
   let failedWrites = 0;
   let dropped: { readonly error: unknown } | undefined;
   while (!lost.aborted) {
-    const progress = { isInWrites: false, hasCommitted: false, unread: 0 };
+    const progress = newProgress();
     const onFailed = dropped ? undefined : hooks.onFailed;
+    const end = { running, onFailed, shortcut };
+    shortcut = undefined;
     try {
-      const ending = await recordWhatFits(store, { running, onFailed }, progress);
+      const ending = await recordWhatFits(store, end, progress);
       if (progress.unread > 0 && ending === "recorded")
         hooks.onUnread(running.claim.job.id, progress.unread);
       if (dropped && ending === "recorded")
@@ -110,6 +173,7 @@ function writesOf<Data>(
 interface End<Data> {
   readonly running: RunningJob<Data>;
   readonly onFailed: WorkOptions<Data>["onFailed"];
+  readonly shortcut?: Shortcut | undefined;
 }
 
 async function recordWhatFits<Data>(
@@ -123,11 +187,16 @@ async function recordWhatFits<Data>(
   const hasFailedBefore = running.claim.job.record.error !== undefined;
   const details: Detail[] = hasFailedBefore ? ["whole", "latest", "lean"] : ["whole", "lean"];
   if (hasWrites) details.push("writes");
-  const commit = (detail: Detail, prepare?: (change: QueueChange) => void) =>
-    store.change((change, tx) => {
+  let { shortcut } = end;
+  const commit = (detail: Detail, prepare?: (change: QueueChange) => void) => {
+    const work = (change: QueueChange, tx: Transaction) => {
+      if (shortcut !== undefined) assume(change, shortcut.basis, [running]);
+      shortcut = undefined;
       prepare?.(change);
       return record(end, { change, changes: store.changesIn(tx), tx, detail }, progress);
-    }, running.claim.membership.lease.lost);
+    };
+    return store.change(work, running.claim.membership.lease.lost, shortcut?.carrier);
+  };
   for (let at = 0; ; at++) {
     const detail = details[at]!;
     if (isLean(detail) && owesResult(running))
@@ -193,6 +262,7 @@ async function record<Data>(
     change.mayEvict = true;
   }
   change.draft.require({ key: claim.membership.key, exists: true });
+  change.mayDefer ||= loaded.record.group !== undefined;
   change.forgetsFailures = detail !== "whole";
   if (isLean(detail)) change.useReserve();
   else if (unsavedProgress !== undefined) await saveProgress(change, id, unsavedProgress);

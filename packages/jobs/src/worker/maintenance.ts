@@ -1,30 +1,21 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { atDate, processOf } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { usingReserve } from "../core/reserve.js";
-import { numberAt, sortable } from "../core/sortable.js";
+import { processOf } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
 import { countWithin } from "../store/bulk.js";
-import {
-  type ClaimedJob,
-  changed,
-  type Entry,
-  EXTENDED,
-  NEVER,
-  parse,
-} from "../store/job-record.js";
+import type { DueKind } from "../store/due-keys.js";
+import { type ClaimedJob, changed, EXTENDED } from "../store/job-record.js";
 import { cancelOrphans } from "../store/orphans.js";
 import { isFinalFailure, usesLastAttempt } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueConfig } from "../store/queue-config.js";
-import { twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { type IndexEntry, readIndex } from "../store/read-index.js";
-import { removalOf } from "../store/retained-journals.js";
-import { FAILED_UNDO_OFFSET } from "../store/undoing.js";
 import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.js";
 import { Chore } from "./chore.js";
-import { ClockLead } from "./clock-lead.js";
+import type { ClockLead } from "./clock-lead.js";
+import { DueChore } from "./due-chore.js";
+import { type DeadlineHooks, dueDeadlines } from "./due-deadlines.js";
+import { delayedJobs, dueGroups } from "./due-indexes.js";
+import { dueSchedules, type Missed } from "./due-schedules.js";
+import { Trimmer } from "./trimmer.js";
 
 /** An attempt whose worker has disappeared. */
 export interface Crash {
@@ -36,112 +27,108 @@ export interface Crash {
   readonly isRecorded: boolean;
 }
 
-export interface MaintenanceSetup {
+export interface MaintenanceSetup extends DeadlineHooks {
   readonly store: QueueStore;
+  readonly lead: ClockLead;
   /** Returns the position of this worker among those of the queue. */
   readonly rank: () => number;
+  /** Whether a key under `live/` exists. */
+  readonly isLive: (key: string) => boolean;
   readonly config: () => QueueConfig;
-  /** Whether the worker must record the final failures itself, with its `onFailed`. */
-  readonly hasHook: boolean;
   readonly onCrashed: (crash: Crash) => void;
+  readonly onMissed: (missed: Missed[]) => void;
   readonly onError: (error: unknown) => void;
 }
 
 /** The most jobs that one transaction moves or removes. */
 const batchMax = 500;
-/** The most data that one transaction trims, since the history keeps it until the next write. */
-const trimBytesMax = 256 * 1024;
 /** The most data that one recovery reads for `onError`. */
 const recoverBytesMax = 2 * 1024 * 1024;
-/** Finished jobs are trimmed after this many have accumulated, or after this long. */
-const trimEvery = { jobs: 200, ms: 1_000 };
 /** Workers begin the same chore this far apart, so that usually only the first has anything to do. */
 const turnMs = 20;
-/** A worker whose clock is ahead looks this often, so that it notices a correction. */
-const aheadPollMs = 5_000;
+/** A commit rarely leaves a group's admission for later, so many commits share a check. */
+const groupCheckMs = 10;
 
 /**
- * The work that any worker does for its queue: recovering the jobs of dead workers, promoting due
- * jobs, admitting jobs of groups, canceling orphans, and trimming finished jobs. Events and due times
- * trigger it, so an idle worker reads nothing. All of it is safe to do twice; workers take turns to
- * avoid that.
+ * The work that any worker does for its queue: recovering the jobs of dead workers, acting on due times,
+ * canceling orphans, and trimming finished jobs. Events and due times trigger it, so an idle worker reads
+ * nothing. All of it is safe to do twice; workers take turns to avoid that.
  */
 export class Maintenance {
+  readonly trimmer: Trimmer;
   readonly #setup: MaintenanceSetup;
   readonly #store: QueueStore;
-  readonly #chores: Record<"recover" | "promote" | "admit" | "trim" | "orphans", Chore>;
-  readonly #alarms = new Map<string, Timer>();
-  readonly #groups = new Set<string>();
+  readonly #chores: Record<"recover" | "orphans", Chore>;
+  readonly #delayed: DueChore;
+  /** The chores of the other due times, by the keys that announce them. */
+  readonly #due: ReadonlyMap<string, DueChore>;
+  readonly #groups: DueChore;
   readonly #stopped = new AbortController();
-  readonly #lead: ClockLead;
   #batch = batchMax;
-  #finished = 0;
   #recovering: Promise<void> | undefined;
+  #mayHaveDeferred = false;
 
   constructor(setup: MaintenanceSetup) {
+    const { store, lead } = setup;
+    const { signal } = this.#stopped;
+    const onError = (error: unknown) => this.#onError(error);
+    const shared = { store, lead, signal, onError, turnMs: () => this.turnMs };
+    const ofChores = { ...shared, batch: () => this.#batch };
     this.#setup = setup;
-    this.#store = setup.store;
-    this.#lead = new ClockLead(setup.store);
-    const chore = (work: () => Promise<void>) =>
-      new Chore(setup.store.clock, work, (error) => this.#onError(error));
+    this.#store = store;
     this.#chores = {
-      recover: chore(() => this.#recover()),
-      promote: chore(() => this.#promote()),
-      admit: chore(() => this.#admit()),
-      orphans: chore(() => cancelOrphans(setup.store, this.#stopped.signal)),
-      trim: chore(() => this.#trim("completed").then(() => this.#trim("failed"))),
+      recover: new Chore(store.clock, () => this.#recover(), onError),
+      orphans: new Chore(store.clock, () => cancelOrphans(store, signal), onError),
     };
+    this.trimmer = new Trimmer(ofChores, setup.config);
+    this.#delayed = new DueChore(ofChores, delayedJobs(store));
+    const indexes = {
+      deadline: dueDeadlines(store, setup),
+      group: dueGroups(store),
+      schedule: dueSchedules(store, setup.onMissed),
+    } satisfies Record<DueKind, unknown>;
+    this.#due = new Map(
+      Object.entries(indexes).map(([kind, index]) => {
+        return [store.keys.dueWake(kind), new DueChore(ofChores, index)];
+      }),
+    );
+    this.#groups = this.#due.get(store.keys.dueWake("group"))!;
   }
 
   /** Catches up on everything, after this worker has joined or another has left. */
   catchUp(): void {
     this.#chores.recover.request(this.turnMs);
-    this.onDelayed();
-    this.onOrphaned();
-    this.trimSoon();
-  }
-
-  onOrphaned(): void {
     this.#chores.orphans.request(this.turnMs);
+    this.#delayed.request();
+    for (const [key, chore] of this.#due)
+      if (chore === this.#groups || this.#setup.isLive(key)) chore.request();
+    this.trimmer.requestSoon();
   }
 
-  onDelayed(): void {
-    this.#chores.promote.request(this.turnMs);
+  /** Does the work that a write to this key under `live/` announces, if any. */
+  onSignal(key: string): void {
+    const { keys } = this.#store;
+    if (key === keys.delay) this.#delayed.request();
+    else if (key === keys.orphaned) this.#chores.orphans.request(this.turnMs);
+    else this.#due.get(key)?.request();
   }
 
-  /** A group that may run several jobs admits the next one when a job has started. */
-  onStarted(group: string): void {
-    this.#groups.add(group);
-    this.#chores.admit.request();
-  }
-
-  onFinished(count: number): void {
-    this.#finished += count;
-    if (this.#finished >= trimEvery.jobs) this.#chores.trim.request();
-    else this.trimSoon();
-  }
-
-  /** Notes an exchange that has finished jobs. Exchanges trim by number, and leave only a few jobs too many. */
-  onExchanged(isTrimBehind: boolean): void {
-    this.#finished = 0;
-    this.onFinished(isTrimBehind ? trimEvery.jobs : 1);
-  }
-
-  trimSoon(): void {
-    this.#chores.trim.request(trimEvery.ms);
+  /** Notes a commit of this worker that may have left the admission of a group's job to it. */
+  onGroupsChanged(): void {
+    this.#mayHaveDeferred = true;
+    this.#groups.request(groupCheckMs);
   }
 
   /**
-   * Lets a recovery report its jobs, and trims what this worker has finished since the last trim.
-   * Programs may be short-lived.
+   * Lets a recovery report its jobs, and does what the ends of this worker's jobs have left. Programs may
+   * be short-lived, and the other workers may be too old to admit a group's job.
    */
   async finish(): Promise<void> {
     this.#chores.recover.stop();
     await Promise.allSettled([this.#recovering]);
-    if (this.#finished === 0) return;
     try {
-      await this.#trim("completed");
-      await this.#trim("failed");
+      if (this.#mayHaveDeferred) await this.#groups.runOnce();
+      await this.trimmer.finish();
     } catch (error) {
       // A worker that runs out of time leaves the rest to the next one.
       if (error !== this.#stopped.signal.reason) throw error;
@@ -150,8 +137,8 @@ export class Maintenance {
 
   stop(): void {
     this.#stopped.abort();
-    for (const chore of Object.values(this.#chores)) chore.stop();
-    for (const alarm of this.#alarms.values()) alarm.cancel();
+    const chores = [...Object.values(this.#chores), ...this.#due.values()];
+    for (const chore of [...chores, this.#delayed, this.trimmer]) chore.stop();
   }
 
   /** How long this worker leaves a chore to those that rank before it. */
@@ -185,7 +172,7 @@ export class Maintenance {
       });
       return (await Promise.all(ended)).flat();
     }, this.#stopped.signal);
-    this.onFinished(crashes.length);
+    this.trimmer.onFinished(crashes.length);
     for (const crash of crashes) this.#setup.onCrashed(crash);
   }
 
@@ -201,7 +188,7 @@ export class Maintenance {
     const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
     const isReported = !hasNotRun && !entry.isCanceled;
     const failsJob = isFinal && isFinalFailure(outcome, job.record);
-    const isRecorded = !(isReported && failsJob && this.#setup.hasHook);
+    const isRecorded = !(isReported && failsJob && this.#setup.onFailed !== undefined);
     if (isRecorded) {
       if (entry.isExcused && isReported) change.excuse(job);
       else change.end(job, hasNotRun ? { kind: "released" } : outcome);
@@ -215,112 +202,6 @@ export class Maintenance {
     draft.require({ key: this.#store.keys.job(id), exists: false });
     draft.delete(this.#store.keys.active(id));
     return [];
-  }
-
-  async #promote(): Promise<void> {
-    const store = this.#store;
-    const { keys } = store;
-    const { delayed } = keys;
-    const chore = this.#chores.promote;
-    const [first] = (await readIndex(store, keys, "delayed", { limit: 1 })).entries;
-    const runAt = first === undefined ? NEVER : numberAt(first.position, delayed.length);
-    if (runAt > store.now()) return this.#requestAt("delayed", runAt, chore);
-    const leadMs = await this.#lead.leadMs();
-    if (runAt + leadMs > store.now())
-      return chore.request(Math.min(runAt + leadMs - store.now(), aheadPollMs));
-    await store.move(async (change) => {
-      const due = { end: delayed + sortable(store.now() - leadMs + 1), limit: this.#batch };
-      const { entries } = await readIndex(store, keys, "delayed", due);
-      const jobs = await Promise.all(entries.map((entry) => change.load(store.idOf(entry))));
-      for (const [at, job] of jobs.entries()) {
-        const { key } = entries[at]!;
-        if (job?.record.key === keys.relative(key))
-          change.promote(job, { wokenAt: job.record.waits && job.record.runAt });
-        // The job has moved on since the index was read, or someone has deleted its record.
-        else change.draft.delete(key);
-      }
-    }, this.#stopped.signal);
-    chore.request(this.turnMs);
-  }
-
-  async #admit(): Promise<void> {
-    const groups = [...this.#groups];
-    this.#groups.clear();
-    const admissions = groups.map(async (group) => {
-      try {
-        await this.#store.move(
-          async (change) => change.group(group).advance(),
-          this.#stopped.signal,
-        );
-      } catch (error) {
-        this.#groups.add(group);
-        throw error;
-      }
-    });
-    await Promise.all(admissions);
-  }
-
-  async #trim(state: "completed" | "failed"): Promise<void> {
-    const store = this.#store;
-    const prefix = store.keys.finished(state);
-    const { count, forMs } = this.#setup.config().keep[state];
-    this.#finished = 0;
-    const end = prefix + sortable(FAILED_UNDO_OFFSET);
-    const front = await readIndex(store, store.keys, state, { end, limit: 1 });
-    if (front.entries[0] === undefined) return;
-    const expiryOf = ({ position }: IndexEntry) => numberAt(position, prefix.length) + forMs;
-    const expiresAt = expiryOf(front.entries[0]);
-    const now = store.now();
-    if (front.count <= count && expiresAt > now) {
-      // Wait a little longer, so that jobs that finished around the same time go together.
-      return this.#requestAt(state, expiresAt + trimEvery.ms, this.#chores.trim);
-    }
-    const limit = expiresAt > now ? Math.min(this.#batch, front.count - count) : this.#batch;
-    const page = await readIndex(store, store.keys, state, { end, limit });
-    const old = page.entries.filter((one, at) => at < page.count - count || expiryOf(one) <= now);
-    const entries = old.map(({ value }) => parse<Entry>(value));
-    const part = old.slice(0, countWithin(entries, trimBytesMax));
-    if (part.length > 0) await this.#erase(prefix, part, page.revision);
-    if (part.length < old.length || old.length === this.#batch) this.#chores.trim.request();
-    else this.trimSoon();
-  }
-
-  /** Does nothing if another worker was faster, or a job was retried meanwhile. */
-  async #erase(prefix: string, entries: readonly IndexEntry[], revision: number): Promise<void> {
-    const store = this.#store;
-    const { keys, session } = store;
-    const unchanged: TxnCondition[] = [];
-    const steps: TxnStep[] = [];
-    for (const start of [prefix, twinOf(prefix)]) {
-      const inIndex = entries.filter(({ key }) => key.startsWith(start));
-      if (inIndex.length === 0) continue;
-      const span = { start, end: `${inIndex.at(-1)!.key}\u0000` };
-      steps.push({ kind: "delete", keys: span });
-      unchanged.push(
-        { key: span, count: inIndex.length },
-        { key: span, modRevision: { less: revision + 1 } },
-      );
-    }
-    let hasChildren = false;
-    for (const indexed of entries) {
-      const entry = parse<Entry>(indexed.value);
-      steps.push(...removalOf(keys, entry, indexed.isInTwin));
-      hasChildren ||= entry.brood !== undefined;
-    }
-    if (hasChildren) {
-      steps.push({ kind: "put", key: keys.orphaned, value: "" });
-      unchanged.push(usingReserve(keys.prefix));
-    }
-    const { signal } = this.#stopped;
-    await session.use((client) => client.txn().of(txnParts(unchanged, steps)).commit({ signal }));
-  }
-
-  /** Requests `chore` when the wall clock reaches `time`, instead of the last alarm with this name. */
-  #requestAt(name: string, time: number, chore: Chore): void {
-    this.#alarms.get(name)?.cancel();
-    if (this.#stopped.signal.aborted || time >= NEVER) return;
-    const request = () => chore.request(this.turnMs);
-    this.#alarms.set(name, atDate(this.#store.clock, time, request));
   }
 
   #onError(error: unknown): void {

@@ -15,11 +15,15 @@ import { QueueChange } from "../store/queue-change.js";
 import { RELATIVE_KEYS as keys, twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Demand } from "./claim-by-txn.js";
-import type { EndedAttempt } from "./claims.js";
+import { type EndedAttempt, resultSizeOf } from "./claims.js";
 import type { Permits } from "./start-window.js";
 
 const id = variable.asText(".id");
 const eraseJob = [step("delete", keys.job(id)), step("delete", keys.data(id))];
+const markStarting = step("put", keys.starting(variable.asText(".group")), {
+  value: variable.asJson(".id"),
+  isOptional: true,
+});
 const readyTwin = twinOf(keys.ready);
 /** An exchange keeps at least this many finished jobs, so that `result` has a moment to read them. */
 const keptMin = 200;
@@ -33,10 +37,10 @@ export class TrimPace {
   /** Counts the attempts of an exchange, and returns the states that it must trim. */
   due(ended: readonly EndedAttempt[]): FinishedState[] {
     const untrimmed = this.#untrimmed;
-    for (const { outcome, claim } of ended) {
-      const isCompleted = outcome?.kind === "completed";
-      const bytes = claim.job.claim.entry.bytes + (isCompleted ? (outcome.result?.length ?? 0) : 0);
-      untrimmed[isCompleted ? "completed" : "failed"] += 1 + Math.floor(bytes / bytesPerJob);
+    for (const one of ended) {
+      const state = one.outcome?.kind === "completed" ? "completed" : "failed";
+      const bytes = one.claim.job.claim.entry.bytes + resultSizeOf(one);
+      untrimmed[state] += 1 + Math.floor(bytes / bytesPerJob);
     }
     const states: FinishedState[] = [];
     for (const state of finishedStates) {
@@ -109,6 +113,7 @@ export function takeOf(
   if (concurrency !== null) limits.push(atMost(keys.actives, concurrency));
   if (rate !== null) limits.push(atMost(keys.permits, rate.max));
   let steps = claimSteps.get(demand.membership) ?? newClaimSteps(demand);
+  if (demand.config.groupConcurrency > 1) steps = [...steps, markStarting];
   if (permits !== undefined) {
     const key = keys.permits + permits.order + variable.asText("position");
     steps = [...steps, step("put", key, { value: variable.asJson("time"), ttlMs: permits.ttlMs })];

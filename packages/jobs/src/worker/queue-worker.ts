@@ -2,6 +2,7 @@ import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import type { Check } from "@d-engine/coordination";
 import {
   atDate,
+  checked,
   checkLeaseTtl,
   internalsOf,
   isPassing,
@@ -14,6 +15,7 @@ import {
 import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import { checkClose } from "../api/argument-checks.js";
+import type { JobAttempt } from "../api/handler-types.js";
 import { jobContexts } from "../api/trace-context.js";
 import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
 import { type Membership, Presence } from "../core/presence.js";
@@ -26,8 +28,17 @@ import type { QueueStore } from "../store/queue-store.js";
 import { isUndoing } from "../store/undoing.js";
 import { Chore } from "./chore.js";
 import { Claimer } from "./claimer.js";
-import type { Claim } from "./claims.js";
-import { type Ending, endAttempt, unrecorded } from "./end-attempt.js";
+import { type Claim, countSharable, resultSizeOf } from "./claims.js";
+import { ClockLead } from "./clock-lead.js";
+import type { Expired } from "./due-deadlines.js";
+import {
+  type Ending,
+  type EndingHooks,
+  endAttempt,
+  type FirstTry,
+  unrecorded,
+} from "./end-attempt.js";
+import { GroupPermits } from "./group-permits.js";
 import type { Handlers } from "./handlers.js";
 import { Intake, isRefused } from "./intake.js";
 import { type Crash, Maintenance } from "./maintenance.js";
@@ -35,6 +46,7 @@ import { ParentAccess } from "./parent-access.js";
 import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
 import { ReservePolicy } from "./reserve-policy.js";
 import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
+import { SharedEnds } from "./shared-ends.js";
 import type { Notices } from "./steps/attempt-port.js";
 import { JournalCache } from "./steps/journal-cache.js";
 import { SharedWrites } from "./steps/shared-writes.js";
@@ -51,8 +63,12 @@ interface WorkerSetup<Data> {
 }
 
 const closeTimeoutMs = 30_000;
+/** Results of up to this size are never blamed for the refusal of an exchange. */
+const smallResultMax = 2_048;
 /** This many jobs give up their slots while their outcomes wait for free space. */
 const waitingForRoomMax = 100;
+/** A job whose group permit the store has refused to decide tries again after this long. */
+const permitRetryMs = 1_000;
 
 /** Fills a worker's slots with jobs, runs them, and records how they ended. */
 export class QueueWorker<Data> implements Worker {
@@ -71,6 +87,8 @@ export class QueueWorker<Data> implements Worker {
   readonly #intake: Intake;
   readonly #turns: Turns;
   readonly #exchanges: Chore;
+  readonly #sharedEnds: SharedEnds<Data>;
+  readonly #groupPermits: GroupPermits;
   readonly #cancellations: Chore;
   readonly #pauses: PauseMonitor;
   readonly #parents: ParentAccess;
@@ -87,6 +105,8 @@ export class QueueWorker<Data> implements Worker {
   /** Ends a pause that a handler has asked for. */
   #resumption: Timer | undefined;
   #forgetCopy: (() => void) | undefined;
+  /** A larger result is stored in a transaction of its own. A refusal lowers this. */
+  #sharedResultMax = Number.POSITIVE_INFINITY;
   #isExchanging = false;
   #isTurnDeferred = false;
   /** Whether a closing worker still cares for jobs that may have been claimed without its hearing. */
@@ -100,7 +120,6 @@ export class QueueWorker<Data> implements Worker {
     const { client, clock } = store;
     const { options } = setup;
     const ttlMs = checkLeaseTtl(options.ttlMs ?? undefined);
-    const hasHook = Boolean(options.onFailed);
     const scope = scopeOf(client);
     if (scope?.stopReason !== undefined) throw scope.stopReason;
     this.#store = store;
@@ -118,7 +137,7 @@ export class QueueWorker<Data> implements Worker {
       this.#turnSoon();
     });
     this.#claimer = new Claimer(store, {
-      hidesClaims: hasHook,
+      hidesClaims: Boolean(options.onFailed),
       reserve: this.#reserve,
       suspects: this.#suspects,
     });
@@ -138,6 +157,8 @@ export class QueueWorker<Data> implements Worker {
       onBroken: (error) => this.#onBroken(error),
     });
     this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
+    this.#sharedEnds = this.#newSharedEnds();
+    this.#groupPermits = new GroupPermits(store, this.#host.sharedWrites);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = this.#newPresence(ttlMs);
     this.#intake = this.#newIntake();
@@ -147,14 +168,7 @@ export class QueueWorker<Data> implements Worker {
       isInCluster: () => scope?.clusterState?.() === "led",
       onTurn: () => this.#intake.request(),
     });
-    this.#maintenance = new Maintenance({
-      store,
-      rank: () => this.#presence.rank,
-      config: () => this.#claimer.config,
-      hasHook,
-      onCrashed: (crash) => this.#onCrashed(crash),
-      onError,
-    });
+    this.#maintenance = this.#newMaintenance();
     this.closed = new Promise((resolve) => {
       this.#onDrained = resolve;
     }).then((error) => this.#shutDown(error));
@@ -199,12 +213,66 @@ export class QueueWorker<Data> implements Worker {
       presence: this.#presence,
       claimer: this.#claimer,
       running: this.#jobs,
-      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#wanted(0)),
+      wanted: () => {
+        const willExchange = this.#ended.length > 0 || this.#sharedEnds.isHolding;
+        return this.#isExchanging || willExchange ? 0 : this.#wanted(0);
+      },
       onClaims: (claims, lost) => this.#onClaims(claims, lost),
       onHeldBack: (refusal) => this.#reports.lackOfSpace("the start", refusal),
       onSettled: () => this.#checkDrained(),
       onError: (error) => this.#onTrouble(error),
     });
+  }
+
+  #newSharedEnds(): SharedEnds<Data> {
+    return new SharedEnds({
+      store: this.#store,
+      basis: () => this.#claimer.basis,
+      batch: () => this.#intake.batch,
+      onPending: () => this.#turnSoon(),
+      onRecorded: (job, ending, unread) => {
+        if (ending === "recorded" && unread > 0)
+          this.#reports.unreadMessages(job.claim.job.id, unread);
+        this.#onCommitted(job, ending);
+      },
+      onGroupsChanged: () => this.#maintenance.onGroupsChanged(),
+      onRefused: (job, mayBeRecorded) => void this.#endAlone(job, { mayBeRecorded }),
+      onError: (error) => this.#onTrouble(error),
+    });
+  }
+
+  #newMaintenance(): Maintenance {
+    const { onFailed } = this.#setup.options;
+    const inContext = <T>({ job }: Expired, work: () => T) =>
+      this.#host.contexts(job.record.trace, work);
+    return new Maintenance({
+      store: this.#store,
+      lead: this.#host.lead,
+      rank: () => this.#presence.rank,
+      isLive: (key) => this.#presence.records.has(key),
+      config: () => this.#claimer.config,
+      onCrashed: (crash) => this.#onCrashed(crash),
+      onFailed: onFailed
+        ? (tx, one) => inContext(one, () => onFailed(tx, this.#attemptOf(one), one.error))
+        : undefined,
+      onExpired: (one) => {
+        if (one.job.record.undo === undefined) this.#history.ended("failed", one.job.id);
+        void inContext(one, () => this.#reports.failure(one.error, this.#attemptOf(one), true));
+      },
+      onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
+      onMissed: (missed) => this.#reports.missedTimes(missed),
+      onError: (error) => this.#onTrouble(error),
+    });
+  }
+
+  #attemptOf({ job, data: stored }: Expired): JobAttempt<Data> {
+    const data = (stored && parse(stored)) as Data;
+    try {
+      return attemptOf(job, checked(this.#setup.check, data));
+    } catch {
+      // The hooks also get the data as it is stored if it has failed a job's attempt.
+      return attemptOf(job, data);
+    }
   }
 
   #newHost(): AttemptHost<Data> {
@@ -220,7 +288,11 @@ export class QueueWorker<Data> implements Worker {
       check: this.#setup.check,
       contexts: jobContexts(),
       pauses: this.#pauses,
+      lead: new ClockLead(this.#store),
       notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false, lacksUndo: false },
+      onStarted: (group, id) => {
+        if (this.#claimer.config.groupConcurrency > 1) this.#sharedEnds.onStarted(group, id);
+      },
       onEnded: (job) => this.#onEnded(job),
       onStepFailed: (job, failure) => {
         this.#history.ended("step_retried", job.claim.job.id);
@@ -289,13 +361,12 @@ export class QueueWorker<Data> implements Worker {
     for (const { key, after } of changes) {
       if (key === keys.config) {
         this.#claimer.setConfig(after?.value, after?.modRevision ?? 0);
-        this.#maintenance.trimSoon();
+        this.#maintenance.trimmer.requestSoon();
         this.#resumeInTime();
-      } else if (key === keys.delay) this.#maintenance.onDelayed();
-      else if (key === keys.orphaned) this.#maintenance.onOrphaned();
-      else if (key === keys.cancel) this.#cancellations.request();
+      } else if (key === keys.cancel) this.#cancellations.request();
       else if (key === keys.wake && after === undefined) this.#history.discard();
       else if (key.startsWith(keys.workers)) this.#onCard(key, after?.value);
+      else this.#maintenance.onSignal(key);
       if (key === keys.wake) ticket = after?.version ?? ticket;
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
@@ -346,17 +417,21 @@ export class QueueWorker<Data> implements Worker {
   /** Records the attempts that have ended, and claims jobs for their slots in the same request. */
   async #exchange(): Promise<void> {
     const [claimer, intake] = [this.#claimer, this.#intake];
+    const { ending: others = [], wakes = false } = this.#sharedEnds.flush() ?? {};
     const { membership } = this.#presence;
     if (membership === undefined) return;
-    const ended = this.#ended.splice(0, intake.batch);
-    if (ended.length === 0) return intake.request();
+    const ended = this.#ended.splice(0, countSharable(this.#ended, intake.batch));
+    if (ended.length === 0 && !wakes && (others.length === 0 || claimer.isDry))
+      return intake.request();
     // Only one claim is in flight at a time.
     const mayClaim = !intake.isAsking && !intake.isInDoubt && !claimer.needsTxn;
-    const count = mayClaim ? Math.min(intake.batch, this.#wanted(ended.length)) : 0;
+    const count = mayClaim ? Math.min(intake.batch, this.#wanted(ended.length + others.length)) : 0;
+    if (ended.length + count === 0) return intake.request();
     this.#isExchanging = true;
     try {
-      const traded = await claimer.exchange(membership, ended, count);
-      this.#maintenance.onExchanged(traded.isTrimBehind);
+      const traded = await claimer.exchange(membership, { ended, others }, count);
+      if (ended.length + others.length > 0)
+        this.#maintenance.trimmer.onExchanged(traded.isTrimBehind);
       for (let at = 0; at < ended.length; at++) {
         if (traded.recorded[at]) this.#onRecorded(ended[at]!, "recorded", traded.sentAt);
         else void this.#endAlone(ended[at]!);
@@ -379,7 +454,11 @@ export class QueueWorker<Data> implements Worker {
   ): void {
     const { lost } = membership.lease;
     if (isRefused(error) && !lost.aborted) {
-      const fallsBack = this.#intake.fallsBack(error);
+      // The store may be configured for smaller values.
+      const largest = Math.max(...ended.map(resultSizeOf));
+      const isAboutResults = largest > smallResultMax && isEngineError(error, "INVALID_REQUEST");
+      if (isAboutResults) this.#sharedResultMax = Math.max(smallResultMax, largest / 2);
+      const fallsBack = isAboutResults || this.#intake.fallsBack(error);
       for (const job of ended) void this.#endAlone(job);
       if (fallsBack) return;
       throw error;
@@ -418,7 +497,7 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #start(claim: Claim): void {
-    const { parent } = claim.job.record;
+    const { parent, group } = claim.job.record;
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
     const job = new RunningJob(claim, this.#host);
@@ -428,32 +507,49 @@ export class QueueWorker<Data> implements Worker {
       // Other jobs may be waiting behind more suspects than an exchange looks past.
       this.#claimer.useTxnOnce();
     }
-    if (parent && this.#parents.needsCheck(parent.queue))
-      void this.#runIfAllowed(job, parent.queue);
+    const needsPermit = group !== undefined && this.#claimer.config.groupRate !== undefined;
+    if (needsPermit || (parent && this.#parents.needsCheck(parent.queue)))
+      void this.#runIfAllowed(job);
     else this.#run(job);
   }
 
-  async #runIfAllowed(job: RunningJob<Data>, parentQueue: string): Promise<void> {
-    const denial = await this.#parents.denial(parentQueue);
-    if (denial !== undefined) this.#onBroken(denial);
-    if (denial !== undefined || job.signal.aborted || this.#state === "closed") job.skip();
+  async #runIfAllowed(job: RunningJob<Data>): Promise<void> {
+    const { claim } = job;
+    const { parent, group } = claim.job.record;
+    const { config, revision } = this.#claimer.basis;
+    if (parent && this.#parents.needsCheck(parent.queue)) {
+      const denial = await this.#parents.denial(parent.queue);
+      if (denial !== undefined) this.#onBroken(denial);
+      if (denial !== undefined) return job.skip();
+    }
+    if (group !== undefined && config.groupRate !== undefined) {
+      const permit = await this.#groupPermits
+        .take(claim, config.groupRate, revision)
+        .catch((error) => {
+          if (!claim.membership.lease.lost.aborted) this.#onTrouble(error);
+          return this.#store.now() + permitRetryMs;
+        });
+      if (typeof permit === "number") return job.skip(permit);
+      job.groupPermit = permit;
+      claim.permit?.onDelayed?.(this.#store.clock.nowMs());
+    }
+    if (job.signal.aborted || this.#state === "closed") job.skip();
     else this.#run(job);
   }
 
   #run(job: RunningJob<Data>): void {
     const { claim } = job;
-    const { group, attempts } = claim.job.record;
-    if (this.#state === "releasing") return job.skip();
-    if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
+    if (this.#state === "releasing" || this.#isLate(claim.permit) || this.#isLate(job.groupPermit))
       return job.skip();
-    if (group !== undefined && attempts === 0 && this.#claimer.config.groupConcurrency > 1) {
-      this.#maintenance.onStarted(group);
-    }
     // The watch may have reported a cancellation before the claim's response arrived.
     const cancel = this.#presence.records.get(this.#store.keys.cancel);
     if (cancel !== undefined && cancel.modRevision > claim.job.claim.token)
       this.#cancellations.request();
     void job.run(this.#setup.handlers);
+  }
+
+  #isLate(permit: Claim["permit"]): boolean {
+    return permit !== undefined && this.#store.clock.nowMs() > permit.startByMs;
   }
 
   #onCrashed({ job, error, data, isFinal, isRecorded }: Crash): void {
@@ -481,32 +577,48 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #onEnded(job: RunningJob<Data>): void {
-    if (
-      !job.endsPlainly ||
-      (this.#setup.options.onFailed && job.isFinalFailure) ||
-      job.claim.membership.lease.lostCheaply.aborted ||
-      !this.#claimer.support.isAvailable
-    )
-      return void this.#endAlone(job);
+    const { kind } = job.outcome!;
+    const mayShare =
+      this.#claimer.support.isAvailable &&
+      !job.claim.membership.lease.lostCheaply.aborted &&
+      resultSizeOf(job) <= this.#sharedResultMax;
+    if (!mayShare || kind === "parked") return void this.#endAlone(job);
+    const hasHook =
+      kind === "completed"
+        ? job.writes.length > 0
+        : Boolean(this.#setup.options.onFailed) && job.mayFailFinally;
+    if (hasHook) return void this.#endAlone(job, { shortcut: this.#sharedEnds.shortcutFor([job]) });
+    if (!job.endsPlainly) {
+      if (this.#state === "closed") void this.#endAlone(job);
+      else this.#sharedEnds.add(job);
+      return;
+    }
     this.#ended.push(job);
     this.#turnSoon();
   }
 
-  async #endAlone(job: RunningJob<Data>): Promise<void> {
+  async #endAlone(job: RunningJob<Data>, first: FirstTry = {}): Promise<void> {
     let ending: Ending = "lost";
+    const hooks: EndingHooks<Data> = {
+      onFailed: this.#setup.options.onFailed,
+      onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
+      onUnread: (id, count) => this.#reports.unreadMessages(id, count),
+    };
     try {
-      ending = await endAttempt(this.#store, job, {
-        onFailed: this.#setup.options.onFailed,
-        onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
-        onUnread: (id, count) => this.#reports.unreadMessages(id, count),
-      });
+      ending = await endAttempt(this.#store, job, hooks, first);
     } catch (error) {
       this.#presence.abandon(job.claim.membership, "the store refused to end a job");
       this.#onTrouble(error);
     }
-    if (ending === "recorded") this.#maintenance.onFinished(1);
-    this.#onRecorded(job, ending);
+    this.#onCommitted(job, ending);
     this.#turnSoon();
+  }
+
+  /** Notes the end of an attempt in a transaction. */
+  #onCommitted(job: RunningJob<Data>, ending: Ending): void {
+    if (ending === "recorded") this.#maintenance.trimmer.onFinished(1);
+    if (job.claim.job.record.group !== undefined) this.#maintenance.onGroupsChanged();
+    this.#onRecorded(job, ending);
   }
 
   #onRecorded(job: RunningJob<Data>, ending: Ending, at?: number): void {
@@ -518,7 +630,8 @@ export class QueueWorker<Data> implements Worker {
     const outcome = job.outcome!;
     if (outcome.kind === "parked") this.#pauses.onPaused(outcome.pause.unconfirmedMs);
     else if (job.isResumed) this.#host.journals.forget(job.claim.job.id);
-    if (ending === "recorded" && outcome.kind !== "released") {
+    const hasRun = outcome.kind !== "released" && outcome.kind !== "throttled";
+    if (ending === "recorded" && hasRun) {
       const startedAt = Math.max(job.claim.job.claim.entry.startedAt, job.claim.since ?? 0);
       const endedAt = at ?? this.#store.now();
       const ranMs = outcome.kind === "crashed" ? undefined : endedAt - startedAt;
@@ -535,7 +648,7 @@ export class QueueWorker<Data> implements Worker {
       void job.inContext(() =>
         this.#reports.failure(job.error, job.attempt, job.usesLastAttempt, outcome.error),
       );
-    } else if ((ending === "lost" || ending === "unknown") && outcome.kind !== "released") {
+    } else if ((ending === "lost" || ending === "unknown") && hasRun) {
       this.#stats.failed += 1;
       void this.#reports.failure(unrecorded(ending, job.claim.job.id), job.attempt, false);
     }
@@ -550,6 +663,7 @@ export class QueueWorker<Data> implements Worker {
       if (job.claim.membership === membership) job.stop(() => unrecorded("lost", job.claim.job.id));
     }
     for (const job of this.#ended.splice(0)) this.#onRecorded(job, "lost");
+    this.#sharedEnds.abandon();
   }
 
   async #abortCanceled(): Promise<void> {
@@ -624,6 +738,7 @@ export class QueueWorker<Data> implements Worker {
     this.#state = "closed";
     this.#forgetCopy?.();
     this.#exchanges.stop();
+    this.#sharedEnds.stop();
     this.#intake.stop();
     this.#cancellations.stop();
     this.#onDrained(error);

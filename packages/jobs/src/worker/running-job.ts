@@ -3,6 +3,7 @@ import { checked, LazySignal } from "@d-engine/coordination/internal";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import type { JobAttempt } from "../api/handler-types.js";
 import {
+  DeadlineExceededError,
   describeError,
   failedStepOf,
   isCancellation,
@@ -14,17 +15,19 @@ import type { JobContexts } from "../api/trace-context.js";
 import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
 import {
   type ActiveEntry,
-  type ClaimedJob,
   type EarlyPause,
   EXTENDED,
   isLinked,
   missingPart,
   parse,
+  type StoredJob,
 } from "../store/job-record.js";
 import { isFinalFailure, type Outcome, type Pause, usesLastAttempt } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { isUndoing } from "../store/undoing.js";
 import type { Claim } from "./claims.js";
+import type { ClockLead } from "./clock-lead.js";
+import { DeadlineTimer } from "./deadline-timer.js";
 import { type Ending, unrecorded } from "./end-attempt.js";
 import type { Handlers } from "./handlers.js";
 import { OutputWriter } from "./output/output-writer.js";
@@ -32,6 +35,7 @@ import type { PauseMonitor } from "./pause-monitor.js";
 import { ProgressWriter } from "./progress-writer.js";
 import type { ReservePolicy } from "./reserve-policy.js";
 import { resultJson } from "./result-json.js";
+import type { Permit } from "./start-window.js";
 import { StepTracker } from "./step-tracker.js";
 import {
   type Activity,
@@ -62,8 +66,11 @@ export interface AttemptHost<Data> {
   readonly check: Check<Data> | undefined;
   readonly contexts: JobContexts;
   readonly pauses: PauseMonitor;
+  readonly lead: ClockLead;
   /** The notices that apply to all attempts of the worker. */
   notices: Notices;
+  /** Called directly before the handler of a job that has a group. */
+  onStarted(group: string, id: string): void;
   onEnded(job: RunningJob<Data>): void;
   /** Called for each failed attempt of a step with `attempts`, except for its last. */
   onStepFailed(job: RunningJob<Data>, failure: StepFailure): void;
@@ -72,9 +79,6 @@ export interface AttemptHost<Data> {
   /** Called with the store's refusal when a job has to wait for free space. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
-
-/** A larger result is stored in a transaction of its own. */
-const batchedResultMax = 2_048;
 
 /** One attempt, from its claim until its outcome is known. The first outcome counts. */
 export class RunningJob<Data = unknown> implements AttemptPort<Data> {
@@ -87,10 +91,13 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   readonly settings: StepSettings;
   output: OutputWriter | undefined;
   span: JobSpan | undefined;
+  /** Set under the rate limit of its group. */
+  groupPermit: Permit | undefined;
   readonly isResumed: boolean;
   readonly isUndoing: boolean;
   #isCanceling = false;
   #isBackingOff = false;
+  #isStopped = false;
   /** Whether the attempt itself must remove its job. */
   #isCanceled = false;
   readonly #signal = new LazySignal();
@@ -98,7 +105,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #data: Data | undefined;
   #timer: Timer | undefined;
   #graceTimer: Timer | undefined;
-  /** Set at the job's timeout. It becomes the outcome, however the handler then ends. */
+  #deadline: DeadlineTimer | undefined;
+  /** Set at the job's timeout or deadline. It becomes the outcome, however the handler then ends. */
   #timeout: { readonly outcome: Outcome; readonly error: unknown } | undefined;
   #steps: AttemptStore | undefined;
   #progress: ProgressWriter | undefined;
@@ -184,6 +192,13 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return this.outcome !== undefined && isFinalFailure(this.outcome, this.claim.job.record);
   }
 
+  /** A write that was in flight at the attempt's end may change what a failure means. */
+  get mayFailFinally(): boolean {
+    const { kind } = this.outcome!;
+    const isFailure = kind === "failed" || kind === "crashed" || kind === "undone";
+    return this.isFinalFailure || (isFailure && !this.knowsJob);
+  }
+
   get usesLastAttempt(): boolean {
     return this.outcome !== undefined && usesLastAttempt(this.outcome, this.claim.job.record);
   }
@@ -193,14 +208,19 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return this.#progress?.unsaved;
   }
 
-  /** Whether the outcome can be recorded without reading anything, together with other jobs. */
+  /** Whether the stored job is as the claim has it, unless it has changed without this worker's knowing. */
+  get knowsJob(): boolean {
+    if (this.isUndoing || this.#isCanceling || this.#steps?.knowsRecord === false) return false;
+    return !this.#isStopped && this.outcome?.kind !== "crashed" && !this.claim.job.record.hasMail;
+  }
+
+  /** Whether recording the outcome changes only the job's own keys, and needs no read. */
   get endsPlainly(): boolean {
     const outcome = this.outcome!;
     const { record } = this.claim.job;
     if (this.writes.length > 0 || record.group !== undefined || isLinked(record)) return false;
     if (record.hasMail || this.isUndoing) return false;
     if (this.#steps?.knowsRecord === false || this.#progress?.unsaved !== undefined) return false;
-    if (outcome.kind === "completed") return (outcome.result?.length ?? 0) <= batchedResultMax;
     if (outcome.kind === "canceled") return false;
     return outcome.kind === "postponed" ? !outcome.pausesQueue : outcome.kind !== "parked";
   }
@@ -214,7 +234,15 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
         if (!(await handlers.reserve(this))) this.skip();
         if (this.outcome !== undefined) return;
       }
-      if (this.claim.job.record.timeoutMs !== undefined) this.#startTimer();
+      const { id, record } = this.claim.job;
+      if (record.deadline !== undefined && !this.isUndoing) {
+        const started = this.#watchDeadline(record.deadline);
+        if (this.#deadline!.hasPassed) await started;
+        if (this.#timeout !== undefined) this.#fail(this.#timeout.error);
+        if (this.outcome !== undefined) return;
+      }
+      if (record.timeoutMs !== undefined) this.#startTimer();
+      if (record.group !== undefined) this.#host.onStarted(record.group, id);
       const result = await handlers.run(this);
       if (this.outcome !== undefined) return;
       if (this.isUndoing) this.#end({ kind: "undone" });
@@ -318,6 +346,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   /** Aborts the signal. If the handler does not end soon, the attempt ends without it. */
   stop(reason: () => unknown): void {
+    this.#isStopped = true;
     this.#signal.abort(reason);
     if (this.outcome !== undefined) return;
     this.#graceTimer ??= this.clock.setTimer(STOP_GRACE_MS, () => this.#fail(reason()));
@@ -330,9 +359,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.#end({ kind: "released" });
   }
 
-  /** Hands back a job whose handler was never called, and its permit. */
-  skip(): void {
-    this.#end({ kind: "released", permit: this.claim.permit?.key });
+  /** Hands back a job whose handler was never called, and its permits. With `runAt`, it is delayed. */
+  skip(runAt?: number): void {
+    const permits = [this.claim.permit?.key ?? [], this.groupPermit?.key ?? []].flat();
+    this.#end(
+      runAt === undefined ? { kind: "released", permits } : { kind: "throttled", runAt, permits },
+    );
   }
 
   /** Ends the attempt of a worker that has died. */
@@ -417,7 +449,18 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   #timeOut(timeoutMs: number): void {
-    const error = new EngineError("WAIT_TIMEOUT", `the job did not finish in ${timeoutMs} ms`);
+    this.#cutOff(new EngineError("WAIT_TIMEOUT", `the job did not finish in ${timeoutMs} ms`));
+  }
+
+  #watchDeadline(deadline: number): Promise<void> {
+    const { store, lead } = this.#host;
+    const onPassed = () => this.#cutOff(new DeadlineExceededError(deadline));
+    this.#deadline = new DeadlineTimer(store, lead, deadline, onPassed);
+    return this.#deadline.start();
+  }
+
+  #cutOff(error: Error): void {
+    this.#timer?.cancel();
     this.#timeout = { outcome: this.#failureOf(error), error };
     // The retry, the group's next job and any undoing must not overtake the old code.
     this.stop(() => error);
@@ -451,6 +494,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 
   #end(outcome: Outcome, error?: unknown): void {
     if (this.outcome !== undefined) return;
+    const isLate = this.#deadline?.hasPassed && outcome.kind !== "canceled";
+    if (isLate && !(this.#timeout?.error instanceof DeadlineExceededError))
+      this.#cutOff(new DeadlineExceededError(this.claim.job.record.deadline!));
+    this.#deadline?.stop();
     this.outcome = this.#isCanceled ? { kind: "canceled" } : (this.#timeout?.outcome ?? outcome);
     this.error = this.#timeout?.error ?? error;
     this.#timer?.cancel();
@@ -464,12 +511,14 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 }
 
-export function attemptOf<Data>({ id, record }: ClaimedJob, data: Data): JobAttempt<Data> {
-  const { group, attempts, attemptsMax } = record;
+export function attemptOf<Data>({ id, record }: StoredJob, data: Data): JobAttempt<Data> {
+  const { group, attempts, attemptsMax, deadline, schedule } = record;
   // The replay for an undoing must take the path of the attempt that has ended the job.
   const attempt = Math.min(
     attemptsMax,
     record.undo && isUndoing(record) && !record.undo.isCanceled ? attempts : attempts + 1,
   );
-  return { id, data, group, attempt, attemptsMax };
+  const usual = { id, data, group, attempt, attemptsMax };
+  if (deadline !== undefined) return { ...usual, deadline: new Date(deadline) };
+  return schedule ? { ...usual, schedule: { id: schedule.id, at: new Date(schedule.at) } } : usual;
 }

@@ -1,10 +1,18 @@
+/** The right to start an attempt under a rate limit. Its key is unknown if its request got no response. */
+export interface Permit {
+  readonly key: string | undefined;
+  readonly startByMs: number;
+  /** Reports that the job had to wait for something else until `atMs`, as later ones will. */
+  onDelayed?(atMs: number): void;
+}
+
 /** The permits of the jobs that one request claims under a rate limit. */
 export interface Permits {
   /** The start of their names, which end with each job's position in two hex digits. */
   readonly order: string;
   readonly ttlMs: number;
   /** Returns the permit at a position, for a request that the leader has held for `waitedMs`. */
-  at(position: number, waitedMs: number): { readonly key: string; readonly startByMs: number };
+  at(position: number, waitedMs: number): Permit & { readonly key: string };
   /** Reports when the response arrived, less the time that the request was held. */
   onClaimed(atMs: number): void;
 }
@@ -30,6 +38,7 @@ export class StartWindow {
       at: (position, waitedMs) => ({
         key: prefix + order + position.toString(16).padStart(2, "0"),
         startByMs: sentMs + waitedMs + windowMs,
+        onDelayed: (atMs) => this.#adapt(atMs - waitedMs - sentMs, perMs),
       }),
       onClaimed: (atMs) => this.#adapt(atMs - sentMs, perMs),
     };

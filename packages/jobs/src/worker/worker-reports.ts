@@ -87,6 +87,12 @@ export class WorkerReports<Data> {
     this.#warn(what, "inspect the job to get its unreadMessages", { id });
   }
 
+  missedTimes([first, ...others]: readonly { readonly id: string; readonly at: number }[]): void {
+    const rest = others.length > 0 ? `, and ${counted(others.length, "other schedule")} too` : "";
+    const what = `schedule ${JSON.stringify(first!.id)} has missed its time ${new Date(first!.at).toISOString()}${rest}`;
+    this.#warn(what, 'the queue had no worker or was full; pass missed: "run" to catch up');
+  }
+
   misuse(id: string, message: string): void {
     if (this.#misuses.has(message)) return;
     if (this.#misuses.size >= misusesMax) this.#misuses.clear();

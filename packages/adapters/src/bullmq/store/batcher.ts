@@ -151,7 +151,7 @@ export class Batcher {
         }
         for (const { reject } of batch) reject(error);
       } finally {
-        turn.end();
+        void turn.end();
       }
       this.#pending.splice(0, batch.length);
       this.cache.shrink();

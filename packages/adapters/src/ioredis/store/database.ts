@@ -53,7 +53,7 @@ export class Database {
         if (!turn.retryNow) await sleep(this.#clock, ceilingMs * spread(this.#clock.nowMs()));
       }
     } finally {
-      turn.end();
+      void turn.end();
     }
   }
 

@@ -8,6 +8,7 @@ import { isTracing, traceSend } from "../../api/trace-spans.js";
 import { unchanged } from "../../core/exchanges.js";
 import { addChildren, type NewChildren } from "../../store/add-children.js";
 import { afterProgress, failuresInARow } from "../../store/attempts.js";
+import { pauseUntil } from "../../store/configure.js";
 import { batchesOf } from "../../store/job-adder.js";
 import {
   type ActiveEntry,
@@ -31,7 +32,6 @@ import {
   readChildren,
   readJournal,
 } from "../../store/read-journal.js";
-import { pauseUntil } from "../../store/repairs.js";
 import { type OutputState, readOutputState } from "../../store/stored-output.js";
 import { cancelGracefully } from "../../store/waits.js";
 import type { Claim } from "../claims.js";

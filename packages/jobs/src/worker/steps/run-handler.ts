@@ -179,7 +179,7 @@ const lazyKey = {
 
 function jobOf<Data>(run: Invocation<Data>): Job<Data> {
   const { port } = run;
-  const { id, data, group, attempt, attemptsMax } = port.attempt;
+  const { id, data, group, attempt, attemptsMax, deadline, schedule } = port.attempt;
   const job: Omit<Job<Data>, "signal" | "idempotencyKey"> = {
     id,
     data,
@@ -223,6 +223,8 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
       return run.begin("children", name, reachChildren, { queue, jobs, returns, check });
     },
   };
+  if (deadline !== undefined) Object.assign(job, { deadline });
+  if (schedule !== undefined) Object.assign(job, { schedule });
   Object.defineProperty(job, portOf, { value: port });
   // Only a job that has failed before can earn attempts back.
   if (attempt > 1) {

@@ -1,0 +1,75 @@
+import { isDeepStrictEqual } from "node:util";
+import { putDue } from "./due-keys.js";
+import { textOf } from "./job-record.js";
+import type { QueueChange } from "./queue-change.js";
+import {
+  type ConfigChange,
+  changedConfig,
+  configOf,
+  type QueueConfig,
+  type StoredConfig,
+  storedConfig,
+} from "./queue-config.js";
+import { spanOf } from "./queue-keys.js";
+
+/** The most groups that one transaction checks after a change of their limits. */
+const groupsMax = 100;
+
+export async function configure(change: QueueChange, settings: ConfigChange): Promise<void> {
+  const [before, after] = await update(change, (config) => changedConfig(config, settings));
+  const isRaised = after.groupConcurrency > before.groupConcurrency;
+  if (!isRaised && isDeepStrictEqual(before.groupRate, after.groupRate)) return;
+  const { count } = await change.store.read(
+    { prefix: change.store.keys.standbys },
+    { countOnly: true },
+  );
+  if (count > 0) checkGroupsLater(change, "");
+}
+
+/** Keeps all jobs of the queue from starting before `time`. */
+export async function pauseUntil(change: QueueChange, time: number): Promise<void> {
+  await update(change, (config) =>
+    time > (config.pausedUntil ?? 0) ? { ...config, pausedUntil: time } : config,
+  );
+}
+
+/** Keeps workers of 0.5.0 and earlier from claiming jobs before `time`. */
+export async function holdOlderWorkers(change: QueueChange, time: number): Promise<void> {
+  await update(change, (config) => ({ ...config, olderHeldUntil: time }));
+}
+
+/** Lets groups use their new limits, starting at the standby key `from`, and leaves the rest for later. */
+export async function checkGroups(change: QueueChange, from: string): Promise<void> {
+  const { store } = change;
+  const { standbys } = store.keys;
+  let start = standbys + from;
+  for (let count = 0; count < groupsMax; count++) {
+    const span = { ...spanOf(standbys), start };
+    const [first] = (await store.read(span, { limit: 1, keysOnly: true })).entries;
+    if (first === undefined) return;
+    const group = decodeURIComponent(textOf(first.key).slice(standbys.length).split("/")[0]!);
+    change.group(group).advance();
+    start = spanOf(store.keys.standby(group)).end;
+  }
+  checkGroupsLater(change, start.slice(standbys.length));
+}
+
+function checkGroupsLater(change: QueueChange, from: string): void {
+  const { store, draft } = change;
+  putDue(draft, store.keys, "group", { time: store.now(), name: `/${from}`, value: { from } });
+}
+
+/** Resolves to the settings before and after the change. */
+async function update(
+  change: QueueChange,
+  changed: (config: QueueConfig) => QueueConfig,
+): Promise<[QueueConfig, QueueConfig]> {
+  const key = change.store.keys.config;
+  const stored = await change.value<StoredConfig>(key);
+  const before = configOf(stored);
+  const after = changed(before);
+  const json = JSON.stringify(storedConfig(after));
+  // Programs configure their queues at every start, and each write interrupts the workers.
+  if (!isDeepStrictEqual(JSON.parse(json), stored ?? before)) change.draft.put(key, json);
+  return [before, after];
+}
