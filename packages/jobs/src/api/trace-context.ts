@@ -26,6 +26,18 @@ const registry = Symbol.for("opentelemetry.js.api.1");
 /** Larger headers, such as a long `baggage`, are not stored. */
 const carrierCharsMax = 1_024;
 
+/** The carrier's entry for `TraceUse.runs`. Propagators and older releases ignore it. */
+const runsHeader = "d-engine-runs";
+const useKey = Symbol.for("d-engine.trace-use");
+
+/** How much of its trace the running job has used. `trace-spans.ts` sets the limits. */
+export interface TraceUse {
+  /** The runs in this trace that have led to the current one, which is included. */
+  readonly runs: number;
+  /** The spans of steps in the current run. */
+  steps: number;
+}
+
 const getter = {
   get: (carrier: TraceCarrier, name: string) => carrier[name],
   keys: (carrier: TraceCarrier) => Object.keys(carrier),
@@ -33,6 +45,15 @@ const getter = {
 
 export function registered(): Registered {
   return (globalThis as { [registry]?: Registered })[registry] ?? {};
+}
+
+/** Outside of a job, and in a program that makes no spans, there is none. */
+export function useOf(context: Context | undefined): TraceUse | undefined {
+  return registered().trace && (context?.getValue(useKey) as TraceUse | undefined);
+}
+
+export function withRuns(context: Context, runs: number): Context {
+  return context.setValue(useKey, { runs, steps: 0 } satisfies TraceUse);
 }
 
 /** Returns the caller's trace context, if it has one. */
@@ -46,15 +67,22 @@ export function currentTrace(): TraceCarrier | undefined {
     chars += name.length + value.length;
     carrier[name] = value;
   };
-  propagation.inject(context.active(), carrier, { set });
-  return chars === 0 ? undefined : carrier;
+  const active = context.active();
+  propagation.inject(active, carrier, { set });
+  if (chars === 0) return undefined;
+  const use = useOf(active);
+  if (use !== undefined) carrier[runsHeader] = String(use.runs);
+  return carrier;
 }
 
 /** Returns the caller's context with the trace of `carrier`, if the program has a context manager. */
 export function contextOf(carrier: TraceCarrier | undefined): Context | undefined {
   const { context, propagation } = registered();
   const active = context?.active();
-  return active && carrier && propagation ? propagation.extract(active, carrier, getter) : active;
+  if (!(active && carrier && propagation)) return active;
+  const extracted = propagation.extract(active, carrier, getter);
+  const runs = carrier[runsHeader];
+  return runs === undefined ? extracted : withRuns(extracted, Number(runs));
 }
 
 export type JobContexts = <T>(carrier: TraceCarrier | undefined, run: () => T) => T;
