@@ -55,6 +55,7 @@ export { shownArgument } from "./api/arguments/shown-argument.js";
 export { type ChangeSource, Changes } from "./api/changes.js";
 export { ChannelPort } from "./api/channels/channel-port.js";
 export { NameIndex } from "./api/channels/name-index.js";
+export { inCleanContext, ownStorages } from "./api/clean-context.js";
 export { CALL_CHECKS, type ClusterView, READ_CHECKS } from "./api/client-types.js";
 export { afterPrefix, compareBytes, isKeys, spanOf } from "./api/key-selection.js";
 export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";

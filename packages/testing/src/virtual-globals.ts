@@ -2,6 +2,7 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import timerPromises from "node:timers/promises";
+import { ownStorages } from "@d-engine/client/internal";
 import { EngineError, type Random, type Timer } from "@d-engine/core";
 import type { SimulatedClock } from "./simulated-clock.js";
 import { delayOf, virtualTimerPromises } from "./virtual-timer-promises.js";
@@ -60,6 +61,7 @@ type AnyFunction = (...args: never[]) => unknown;
 
 /** Marks the async context of a simulation, across its promises, timers and events. */
 const simulated = new AsyncLocalStorage<true>();
+ownStorages.add(simulated);
 let installed = false;
 
 /**

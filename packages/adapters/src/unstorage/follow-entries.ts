@@ -1,5 +1,5 @@
 import type { EngineClient, Watch, WatchEvent } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
+import { AbstractKvClient, inCleanContext } from "@d-engine/client/internal";
 import { isAccessError, isPassing, retryBackoff } from "@d-engine/coordination/internal";
 import { type Backoff, isEngineError, sleep } from "@d-engine/core";
 import type { Entries } from "../entries.js";
@@ -102,7 +102,7 @@ class EntryFollower {
     const { listener, signal } = this.#setup;
     if (name === undefined || signal.aborted) return;
     try {
-      listener(event, name);
+      inCleanContext(() => listener(event, name));
     } catch (error) {
       // One failing listener call must not drop the remaining events.
       warn("an unstorage watch listener threw", error);

@@ -3,6 +3,7 @@ import {
   CHANNEL_NAME_BYTES_MAX,
   type ChannelMessage,
   ChannelPort,
+  inCleanContext,
 } from "@d-engine/client/internal";
 import { checkTimeout, EngineError, realTime } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
@@ -79,7 +80,8 @@ export function listen(
     let hasBegun = false;
     const emit = (event: ListenEvent, bytes = 0): void => {
       try {
-        listener(event, bytes);
+        // All subscriptions share one connection, which has the context of the first.
+        inCleanContext(() => listener(event, bytes));
       } catch (error) {
         realTime.queueMicrotask(() => {
           throw error;

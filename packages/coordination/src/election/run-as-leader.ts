@@ -1,6 +1,7 @@
 import {
   AbstractKvClient,
   declareCall,
+  inCleanContext,
   isBoolean,
   isFunction,
   isOptions,
@@ -63,6 +64,8 @@ const checkRunAsLeader = declareCall("runAsLeader", {
  *   The call resolves to the result of `work`. It resolves to `undefined` if this process was only
  *   waiting, or if `work` rejected because of the abort.
  *
+ * `work` sees neither the trace nor the `AsyncLocalStorage` values of the caller.
+ *
  * @example
  * await runAsLeader(client, "reports", async ({ signal, token }) => {
  *   while (!signal.aborted) await writeNextReport({ signal, fencingToken: token });
@@ -112,7 +115,9 @@ export async function runAsLeader<T>(
         if (tenure.kind === "ended") return tenure.result;
         if (stopReason !== undefined) throw stopReason;
         const { token, signal } = leadership;
-        onLost?.({ name, token, reason: signal.reason, failure: tenure.failure });
+        inCleanContext(() =>
+          onLost?.({ name, token, reason: signal.reason, failure: tenure.failure }),
+        );
       }
     });
   } catch (error) {
@@ -143,7 +148,7 @@ async function lead<T>(
 ): Promise<Tenure<T>> {
   let failure: unknown;
   try {
-    const result = await work(leadership);
+    const result = await inCleanContext(() => work(leadership));
     if (!isLost(leadership)) return { kind: "ended", result };
   } catch (error) {
     if (!isLost(leadership)) throw error;

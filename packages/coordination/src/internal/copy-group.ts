@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { inCleanContext, ownStorages } from "@d-engine/client/internal";
 import type { EngineError } from "@d-engine/core";
 
 /** Stops a worker, schedule or leader task. Resolves when its work has ended, and never rejects. */
@@ -23,10 +24,11 @@ export class CopyGroup {
     return this.#stopped.signal;
   }
 
+  /** Calls `start` in a clean context, which the timers and the workers of other libraries then inherit. */
   async collect(start: () => unknown): Promise<void> {
-    collecting().add(this);
+    this.#beginCollecting();
     try {
-      await this.#context.run(true, start);
+      await inCleanContext(() => this.#context.run(true, start));
     } finally {
       this.#endCollecting();
     }
@@ -35,7 +37,7 @@ export class CopyGroup {
   /** Runs a call that `start` has made, but that had to wait for its client. */
   resume(call: () => void): void {
     const wasCollecting = collecting().has(this);
-    collecting().add(this);
+    this.#beginCollecting();
     try {
       this.#context.run(true, call);
     } finally {
@@ -43,8 +45,14 @@ export class CopyGroup {
     }
   }
 
+  #beginCollecting(): void {
+    collecting().add(this);
+    ownStorages.add(this.#context);
+  }
+
   #endCollecting(): void {
     collecting().delete(this);
+    ownStorages.delete(this.#context);
     // A context slows down every promise of the process while it is enabled.
     this.#context.disable();
   }

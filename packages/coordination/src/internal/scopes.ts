@@ -5,6 +5,7 @@
  * scope is open.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { ownStorages } from "@d-engine/client/internal";
 
 /** One call of a user's function. Timers and sockets may keep it alive long after it has closed. */
 export interface Scope {
@@ -37,6 +38,7 @@ const sharedKey = Symbol.for("d-engine.scopes");
 const globals = globalThis as { [sharedKey]?: Shared };
 globals[sharedKey] ??= { storage: new AsyncLocalStorage(), open: 0, isNeeded: false };
 const shared = globals[sharedKey];
+ownStorages.add(shared.storage);
 
 /** Opens a scope inside the caller's. The caller must pass it to `closeScope`. */
 export function openScope(what: string, owner?: object): NestedScope {

@@ -1,5 +1,6 @@
 import {
   declareCall,
+  inCleanContext,
   isBoolean,
   isFunction,
   isNumber,
@@ -114,6 +115,8 @@ const checkSchedule = declareCall("schedule", {
  * Closing the schedule or its engine aborts `run.signal` and waits for the run. The run counts as
  * unfinished if `work` saw the abort, or was waiting on the signal at that moment.
  *
+ * A run sees neither the trace nor the `AsyncLocalStorage` values of the code that called `schedule`.
+ *
  * Each process uses its own clock. A process whose clock is fast starts a run early, and that run
  * is not repeated at the correct time. If you change the expression or the time zone, the new times
  * apply from the first call that uses them.
@@ -156,13 +159,16 @@ export function schedule(
     return new RunReports({ clock, logger: loggerOf(given), name, what, onError, onMissed });
   };
   const start = (given: CoordinationClient): Schedule =>
-    new Scheduler({
-      ...setup,
-      ports: portsOf(given),
-      ownerships: leasePoolOf(given, ttlMs),
-      reports: reportsOf(given),
-      health: new PartHealth(given, "schedule", name),
-    });
+    inCleanContext(
+      () =>
+        new Scheduler({
+          ...setup,
+          ports: portsOf(given),
+          ownerships: leasePoolOf(given, ttlMs),
+          reports: reportsOf(given),
+          health: new PartHealth(given, "schedule", name),
+        }),
+    );
   if (!("then" in client)) return start(client);
   return new EarlySchedule(gateOf(client), { ...setup, reports: reportsOf(absentClient()) }, start);
 }
