@@ -1,0 +1,125 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import type { EngineClient } from "@d-engine/client";
+import {
+  breakLock,
+  channel,
+  runAsLeader,
+  type Schedule,
+  schedule,
+  withLock,
+} from "@d-engine/coordination";
+import { CopyGroup, listen } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { Queue, Worker } from "bullmq";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { bullmqBackend } from "../src/adapters/bullmq.js";
+import { unstorageDriver } from "../src/adapters/unstorage.js";
+import { EmbeddedEngine } from "../src/index.js";
+import { queue } from "../src/jobs.js";
+import { simulate } from "../src/testing.js";
+
+const request = new AsyncLocalStorage<string>();
+const everySecond = "* * * * * *";
+const fail = () => Promise.reject(new Error("no"));
+
+async function started(): Promise<EmbeddedEngine> {
+  const engine = await EmbeddedEngine.startInMemory();
+  onTestFinished(() => engine.close());
+  return engine;
+}
+
+/** Each starts something that lasts, and makes it call `callback`. */
+const starts: Record<string, (client: EngineClient, callback: () => void) => unknown> = {
+  "a schedule's run": (client, callback) => schedule(client, "a", everySecond, callback),
+  "the run of a schedule that waits for its client": (client, callback) =>
+    schedule(Promise.resolve(client), "a", everySecond, callback),
+  "a schedule's onError": (client, onError) =>
+    schedule(client, "a", everySecond, fail, { onError }),
+  "a job's handler": (client, callback) => {
+    queue(client, "a").work(callback);
+    return queue(client, "a").add(null);
+  },
+  "the handler of a batch": (client, callback) => {
+    queue(client, "a").workInBatches(callback, { size: 1 });
+    return queue(client, "a").add(null);
+  },
+  "a leader's work": (client, callback) => runAsLeader(client, "a", callback),
+  "a leader's onLost": (client, onLost) => {
+    let terms = 0;
+    const lose = async (signal: AbortSignal) => {
+      await breakLock(client, "a", { kind: "election" });
+      await expect.poll(() => signal.aborted).toBe(true);
+    };
+    return runAsLeader(client, "a", ({ signal }) => terms++ || lose(signal), { onLost });
+  },
+  "the channel listener of an adapter": async (client, callback) => {
+    await listen(client, "a", {}, callback);
+    await channel(client, "a").publish(1);
+  },
+  "an unstorage listener": async (client, callback) => {
+    await unstorageDriver(client).watch(callback);
+    await unstorageDriver(client).setItem("a", "1", {});
+  },
+  "a BullMQ worker of runInBackground": async (client, callback) => {
+    const [options, backend] = [{ connection: {} }, bullmqBackend(client)];
+    const start = () => new Worker("a", async () => callback(), options, backend);
+    await new CopyGroup().collect(start);
+    await new Queue("a", options, backend).add("a", null);
+  },
+};
+
+it.each(Object.entries(starts))("%s does not see the request that started it", async (_, start) => {
+  const engine = await started();
+  const seen: unknown[] = [];
+  await request.run("ann", () => start(engine.client(), () => void seen.push(request.getStore())));
+  await engine.skipTime(1_000);
+  await expect.poll(() => seen.length).toBeGreaterThan(0);
+  expect(seen[0]).toBeUndefined();
+});
+
+it("has a clean context even if d-engine is loaded during a request", () => {
+  const program = `
+    const request = new (require("node:async_hooks").AsyncLocalStorage)();
+    request.run("ann", async () => {
+      const engine = await require("./lib/index.cjs").EmbeddedEngine.startInMemory();
+      const { runAsLeader } = require("./lib/coordination.cjs");
+      const seen = await runAsLeader(engine.client(), "a", () => request.getStore());
+      console.log(seen, request.getStore());
+      await engine.close();
+    });`;
+  const options = { cwd: join(import.meta.dirname, "../../.."), encoding: "utf8" } as const;
+  expect(execFileSync(process.execPath, ["-e", program], options)).toBe("undefined ann\n");
+});
+
+describe("a clean context keeps", () => {
+  it("the virtual time of a simulation", async () => {
+    await simulate({ seed: 1, nodes: 1, virtualGlobals: true }, async (cluster) => {
+      const year = await runAsLeader(cluster.client(), "a", () => new Date().getUTCFullYear());
+      expect(year).toBe(2023);
+    });
+  });
+
+  it("the group that runInBackground stops", async () => {
+    const client = (await started()).client();
+    const group = new CopyGroup();
+    let nightly!: Schedule;
+    await group.collect(() => {
+      nightly = schedule(client, "a", "0 3 * * *", fail);
+    });
+    await group.stop(new EngineError("CLOSED", "replaced"), 1_000);
+    expect(nightly.ended.aborted).toBe(true);
+  });
+
+  it("the lock under which a job must not pause", async () => {
+    const client = (await started()).client();
+    const jobs = queue(client, "a");
+    jobs.work(
+      (job) => withLock(client, "b", () => runAsLeader(client, "c", () => job.sleep("d", 60_000))),
+      { onError: () => undefined },
+    );
+    const { id } = await jobs.add(null, { attempts: 1 });
+    await expect(jobs.result(id, { timeoutMs: 5_000 })).rejects.toThrow("a lock");
+  });
+});
