@@ -79,18 +79,27 @@ it.each(Object.entries(starts))("%s does not see the request that started it", a
   expect(seen[0]).toBeUndefined();
 });
 
-it("has a clean context even if d-engine is loaded during a request", () => {
+/** Starts two leaders: one during the request that loads d-engine, and one outside of any request. */
+function usersOfLeaders(...flags: string[]): string {
   const program = `
     const request = new (require("node:async_hooks").AsyncLocalStorage)();
-    request.run("ann", async () => {
-      const engine = await require("./lib/index.cjs").EmbeddedEngine.startInMemory();
+    let engine;
+    async function lead() {
+      engine ??= await require("./lib/index.cjs").EmbeddedEngine.startInMemory();
       const { runAsLeader } = require("./lib/coordination.cjs");
-      const seen = await runAsLeader(engine.client(), "a", () => request.getStore());
-      console.log(seen, request.getStore());
-      await engine.close();
-    });`;
+      console.log(await runAsLeader(engine.client(), "a", () => request.getStore()));
+    }
+    request.run("ann", lead).then(lead).then(() => engine.close());`;
   const options = { cwd: join(import.meta.dirname, "../../.."), encoding: "utf8" } as const;
-  expect(execFileSync(process.execPath, ["-e", program], options)).toBe("undefined ann\n");
+  return execFileSync(process.execPath, [...flags, "-e", program], options);
+}
+
+it("has a clean context even if d-engine is loaded during a request", () => {
+  expect(usersOfLeaders()).toBe("undefined\nundefined\n");
+});
+
+it("keeps each caller's own context in a runtime that cannot clear it", () => {
+  expect(usersOfLeaders("--no-async-context-frame")).toBe("ann\nundefined\n");
 });
 
 describe("a clean context keeps", () => {
