@@ -82,8 +82,8 @@ const selectionHelpers = {
   "tools/checks/release-only.ts": "export const skipUntilRelease = (_skip: unknown) => {};\n",
 };
 
-/** Examples that are only type-checked, because their tests need Redis and are not recorded. */
-export const ONLY_TYPE_CHECKED: readonly string[] = ["bullmq-from-redis"];
+/** Examples that are only type-checked, because their tests need a database and are not recorded. */
+export const ONLY_TYPE_CHECKED: readonly string[] = ["bullmq-from-redis", "postgres-outbox"];
 
 /** The examples of a release with their tests and support files, by path. */
 export function exampleFiles({ files }: Release): Map<string, string> {
@@ -127,7 +127,8 @@ export function compileExamples(
   // The examples for frameworks import without file extensions.
   const resolution = { module: "preserve", moduleResolution: "bundler" };
   const strictness = { allowJs: true, checkJs: true, noImplicitAny: true };
-  return compileFolder(folder, { ...resolution, ...strictness, noEmit: true });
+  const output = { noEmit: true, allowImportingTsExtensions: true };
+  return compileFolder(folder, { ...resolution, ...strictness, ...output });
 }
 
 function writeFiles(folder: string, files: Iterable<readonly [string, string]>): void {
