@@ -52,6 +52,13 @@ export class AskedProcess<Request, Answer> {
   }
 }
 
+/** Returns the flags that make a process write its CPU profile to `folder` when it ends. */
+export function profilingFlags(name: string, folder: string | undefined): string[] {
+  if (folder === undefined) return [];
+  const file = `${name.replaceAll(/\W+/g, "-")}.cpuprofile`;
+  return ["--cpu-prof", `--cpu-prof-dir=${folder}`, `--cpu-prof-name=${file}`];
+}
+
 /** Runs in the child: responds with the result of `handle` until the parent disconnects. */
 export function answerRequests<Request, Answer>(
   handle: (request: Request) => Promise<Answer>,

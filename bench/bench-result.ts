@@ -22,7 +22,11 @@ export interface ScenarioResult {
   readonly run?: Run;
 }
 
-/** The output of `bench jobs`, `steps`, `machines` or `redis`, which has a table of its own. */
+/** The commands that have a table of their own, in the order of the page of all results. */
+export const TABLE_NAMES = ["jobs", "jobCost", "steps", "machines", "redis"] as const;
+export type TableName = (typeof TABLE_NAMES)[number];
+
+/** The output of a command that has a table of its own. */
 export interface JobsResult
   extends Pick<ScenarioResult, "title" | "notes" | "disturbances" | "run"> {
   readonly table: Table;
@@ -39,17 +43,13 @@ export interface Run {
 }
 
 /** The output of `--json FILE`, from which tables, charts and verdicts are built. */
-export interface BenchResult extends Run {
+export interface BenchResult extends Run, Readonly<Partial<Record<TableName, JobsResult>>> {
   readonly format: number;
   /** True for a `--quick` run, whose figures are meaningless. */
   readonly isQuick: boolean;
   readonly scenarios: Readonly<Partial<Record<ScenarioName, ScenarioResult>>>;
   /** The error message of each failed scenario. */
   readonly failures: Readonly<Partial<Record<ScenarioName, string>>>;
-  readonly jobs?: JobsResult;
-  readonly steps?: JobsResult;
-  readonly machines?: JobsResult;
-  readonly redis?: JobsResult;
 }
 
 /** Adds the format version. */

@@ -1,5 +1,6 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { JOB_COST_HELP, jobCost } from "./job-cost/job-cost.js";
 import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
 import { MACHINES_HELP, machines } from "./machines/machines.js";
@@ -29,6 +30,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- jobs [ROW]… [options]
+       npm run bench -- job-cost [options]
        npm run bench -- steps [options]
        npm run bench -- machines [options]
        npm run bench -- redis [options]
@@ -71,6 +73,7 @@ scale     measures the cost of calls in stores of these sizes. Exits with 1 if a
           constant grows with the store, or any cost grows faster than the number of keys.
 ${REPORT_HELP}
 ${JOBS_HELP}
+${JOB_COST_HELP}
 ${STEPS_HELP}
 ${MACHINES_HELP}
 ${REDIS_HELP}`;
@@ -85,6 +88,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "regress") return await regress(root, rest);
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
+  if (command === "job-cost") return await jobCost(rest);
   if (command === "steps") return await steps(rest);
   if (command === "redis") return await redis(rest);
   if (command === "machines") return await machines(rest);

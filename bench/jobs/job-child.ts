@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
+import { AskedProcess, profilingFlags } from "../asked-process.js";
 import type { JobRequest } from "./job-calls.js";
 import type { JobCalls } from "./job-process.js";
 
@@ -9,10 +9,8 @@ const program = fileURLToPath(new URL("./job-process.js", import.meta.url));
 export class JobChild extends AskedProcess<JobRequest, unknown> {
   /** If `profileDir` is given, the process writes a CPU profile there when it ends. */
   constructor(name: string, profileDir: string | undefined) {
-    const file = `${name.replaceAll(/\W+/g, "-")}.cpuprofile`;
-    const profiling = ["--cpu-prof", `--cpu-prof-dir=${profileDir}`, `--cpu-prof-name=${file}`];
     const flags = ["--max-old-space-size=8192", "--expose-gc"];
-    super(name, program, profileDir === undefined ? flags : [...flags, ...profiling]);
+    super(name, program, [...flags, ...profilingFlags(name, profileDir)]);
   }
 
   call<Name extends keyof JobCalls>(name: Name, ...args: Parameters<JobCalls[Name]>) {

@@ -1,4 +1,4 @@
-import type { BenchResult, JobsResult, ScenarioResult } from "../bench-result.js";
+import type { BenchResult, JobsResult, ScenarioResult, TableName } from "../bench-result.js";
 import { FIGURES, type FigureName, valuesOf } from "../judge/figures.js";
 import { findMeasurement, ratios } from "../judge/ratios.js";
 import { median, spread } from "../judge/statistics.js";
@@ -33,10 +33,7 @@ export function scenarioOf(result: BenchResult, name: ScenarioName): ScenarioRes
   return result.scenarios[name] ?? missing(`the scenario ${name}`);
 }
 
-export function tableOf(
-  result: BenchResult,
-  name: "jobs" | "steps" | "machines" | "redis",
-): JobsResult {
+export function tableOf(result: BenchResult, name: TableName): JobsResult {
   return result[name] ?? missing(`the table of bench ${name}`);
 }
 

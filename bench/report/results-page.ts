@@ -1,4 +1,9 @@
-import type { BenchResult, JobsResult, ScenarioResult } from "../bench-result.js";
+import {
+  type BenchResult,
+  type JobsResult,
+  type ScenarioResult,
+  TABLE_NAMES,
+} from "../bench-result.js";
 import { judge } from "../judge/judge.js";
 import { losses } from "../judge/losses.js";
 import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
@@ -29,10 +34,10 @@ const legend = [
 
 /** Renders the page for contributors: all results except the figures in `shown`. */
 export function resultsPage(result: BenchResult, shown: readonly Reading[]): string {
-  const { scenarios, failures, jobs, steps, machines, redis } = result;
+  const { scenarios, failures, jobs } = result;
   const commonNotes = sharedNotes(Object.values(scenarios));
   const sections: Section[] = Object.values(scenarios);
-  sections.splice(1, 0, ...[jobs, steps, machines, redis].filter((own) => own !== undefined));
+  sections.splice(1, 0, ...TABLE_NAMES.flatMap((name) => result[name] ?? []));
   const slower = [...losses(scenarios), ...(jobs?.losses ?? [])];
   return `${[
     GENERATED,

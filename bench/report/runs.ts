@@ -1,4 +1,10 @@
-import type { BenchResult, JobsResult, Run, ScenarioResult } from "../bench-result.js";
+import {
+  type BenchResult,
+  type JobsResult,
+  type Run,
+  type ScenarioResult,
+  TABLE_NAMES,
+} from "../bench-result.js";
 
 /** Replaces the sections that a later run has measured again, and records that run in each. */
 export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult {
@@ -9,6 +15,7 @@ export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult
     ...section,
   });
   const scenarios = Object.entries(later.scenarios).map(([name, one]) => [name, dated(one)]);
+  const tables = TABLE_NAMES.flatMap((name) => (later[name] ? [[name, dated(later[name])]] : []));
   const stillFailed = Object.entries(earlier.failures).filter(
     ([name]) => !(name in later.scenarios),
   );
@@ -17,10 +24,7 @@ export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult
     isQuick: earlier.isQuick || later.isQuick,
     scenarios: { ...earlier.scenarios, ...Object.fromEntries(scenarios) },
     failures: { ...Object.fromEntries(stillFailed), ...later.failures },
-    ...(later.jobs && { jobs: dated(later.jobs) }),
-    ...(later.steps && { steps: dated(later.steps) }),
-    ...(later.machines && { machines: dated(later.machines) }),
-    ...(later.redis && { redis: dated(later.redis) }),
+    ...Object.fromEntries(tables),
   };
 }
 
