@@ -41,8 +41,8 @@ it("npm run bench with --quick runs the single-node, events and shared scenarios
     expect(events).toMatchObject({ what: "events to 10 watchers of a key", subject: "client" });
     expect(events?.repetitions[0]?.perSecond).toBeGreaterThan(0);
     expect(others).toEqual([]);
-    const check = scenarios.shared?.measurements.find((one) => one.subject === "with the check");
-    expect(check?.repetitions[0]?.ms).toBeGreaterThan(0);
+    const guest = scenarios.shared?.measurements.find((one) => one.subject === "as a guest");
+    expect(guest?.repetitions[0]?.ms).toBeGreaterThan(0);
     expect(readdirSync(dir)).toEqual([]);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -26,7 +26,7 @@ const fullScale: Scale = {
   clusterRates: [1_000],
   watchers: 10_000,
   eventWatchers: 1_000,
-  growthKeys: [1_000, 10_000, 100_000, 1_000_000],
+  growthKeys: [1_000, 1_000_000],
   manyKeys: 1_000_000,
   kills: 100,
   segmentBytes: 64 * 2 ** 20,

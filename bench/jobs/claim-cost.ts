@@ -49,12 +49,9 @@ async function compare(
     few.push(inSmall);
     many.push(inLarge);
   }
-  const what = (backlog: Backlog) => `CPU µs per job among ${counted(backlog[unit])} ${unit}`;
+  const what = `CPU µs per job among ${counted(large[unit])} ${unit}, and to ${counted(small[unit])}`;
   const grown = `${summary(many, whole)} (${times(medianRatio(many, few))}×)`;
-  return [
-    { what: what(small), figures: { "queue()": summary(few, whole) }, target: "" },
-    { what: what(large), figures: { "queue()": grown }, target: "at most 1.3×" },
-  ];
+  return [{ what, figures: { "queue()": grown }, target: "at most 1.3×" }];
 }
 
 /** Fills a queue. Returns a function that measures the CPU time per job of host and worker. */

@@ -180,12 +180,6 @@ const calls = {
     const { heapBytes, arrayBytes } = await memoryInUse();
     return heapBytes + arrayBytes;
   },
-
-  /** Returns how many reads and writes the engine has served. */
-  async served() {
-    const { readsEventual, readsLease, readsLinearizable, proposals } = await engine!.metrics();
-    return { reads: readsEventual + readsLease + readsLinearizable, writes: proposals };
-  },
 };
 
 export type JobCalls = typeof calls;

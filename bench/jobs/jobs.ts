@@ -5,12 +5,12 @@ import { findValkey } from "../peers/valkey-server.js";
 import { printTable } from "../report/print.js";
 import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
-import { idle, memory } from "./at-rest.js";
 import { backlogCost, groupCost } from "./claim-cost.js";
 import { cold } from "./cold.js";
 import { SUBJECTS, type Subject } from "./job-calls.js";
 import type { JobRow, Measure, Shape } from "./job-rows.js";
 import { latency } from "./latency.js";
+import { memory } from "./memory.js";
 import { recovery, valkeyRecovery } from "./recovery.js";
 import { throughput } from "./throughput.js";
 
@@ -22,7 +22,6 @@ const DEFAULT_ROWS: Readonly<Record<string, Measure>> = {
   backlog: backlogCost,
   groups: groupCost,
   memory,
-  idle,
 };
 const ROWS = new Map(Object.entries({ ...DEFAULT_ROWS, "valkey-recovery": valkeyRecovery }));
 

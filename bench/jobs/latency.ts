@@ -28,13 +28,11 @@ export const latency: Measure = (context) =>
         waitsMs.push(median(runs.map(({ waitedMs }) => waitedMs)));
       }
     }
-    const [waits, puts]: [JobRow["figures"], JobRow["figures"]] = [{}, {}];
+    const waits: JobRow["figures"] = {};
     for (const { subject, waitsMs, putsMs } of teams) {
       waits[subject] = `${summary(waitsMs, millis)} (${times(medianRatio(waitsMs, putsMs))} puts)`;
-      puts[subject] = summary(putsMs, millis);
     }
     return [
       { what: "From add to the handler, idle queue, ms", figures: waits, target: "below 3 puts" },
-      { what: "A put between those adds, ms", figures: puts, target: "" },
     ];
   });

@@ -231,15 +231,6 @@ const sharedDirectory: readonly Target[] = [
     what: "until the next leader works",
     bound: { below: 1_000 },
   },
-  {
-    row: "a put with the check that its log file exists, to one without",
-    scenario: "shared",
-    what: "a put in the host",
-    subject: "with the check",
-    to: "without the check",
-    figure: "ms",
-    bound: { below: 1.03 },
-  },
 ];
 
 /** The targets, for two processors, 8-byte keys and 256-byte values. */

@@ -8,7 +8,6 @@ import { failover } from "./failover.js";
 import { growth } from "./growth.js";
 import { idle } from "./idle.js";
 import { oneMachine } from "./one-machine.js";
-import { phases } from "./phases.js";
 import type { Scenario } from "./scenario.js";
 import { shared } from "./shared.js";
 import { singleNode } from "./single-node.js";
@@ -31,7 +30,6 @@ export const SCENARIOS = {
   growth,
   snapshot,
   failover,
-  phases,
   idle,
   "backup-rates": backupRates,
   "backup-hour": backupHour,

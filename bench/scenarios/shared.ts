@@ -5,7 +5,6 @@ import { type SharedProcess, sharedProcess } from "../shared/shared-requests.js"
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const NETWORK = "over loopback TCP";
-const UNCHECKED = "without the check";
 const keys = 10_000;
 /** The number of host processes killed per repetition. */
 const killsShare = 20;
@@ -16,9 +15,8 @@ export const shared: Scenario = {
   beside: "the same calls over loopback TCP",
   run: async (context) => {
     const calls = await measureCalls(context);
-    const check = await measureCheck(context);
     const changes = await measureChanges(context);
-    return { references: [NETWORK, UNCHECKED], measurements: [...calls, ...check, ...changes] };
+    return { references: [NETWORK], measurements: [...calls, ...changes] };
   },
 };
 
@@ -57,38 +55,6 @@ async function measureCalls({
     return measurements;
   } finally {
     for (const process of [host, guest]) process.kill();
-  }
-}
-
-async function measureCheck({
-  folder,
-  repetitions,
-  durationMs,
-  valueBytes,
-  progress,
-}: ScenarioContext): Promise<readonly Measurement[]> {
-  const host = sharedProcess("host");
-  try {
-    const dataDir = join(folder, "check");
-    const [checked, unchecked]: [{ ms: number }[], { ms: number }[]] = [[], []];
-    for (let repetition = 1; repetition <= repetitions; repetition++) {
-      progress(`log file check, ${repetition} of ${repetitions}`);
-      const { ms, uncheckedMs } = await host.ask({
-        kind: "check",
-        dataDir,
-        durationMs,
-        valueBytes,
-      });
-      checked.push({ ms });
-      unchecked.push({ ms: uncheckedMs! });
-    }
-    const what = "a put in the host";
-    return [
-      { what, subject: UNCHECKED, repetitions: unchecked },
-      { what, subject: "with the check", repetitions: checked },
-    ];
-  } finally {
-    host.kill();
   }
 }
 

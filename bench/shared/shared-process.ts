@@ -16,18 +16,11 @@ let client: EngineClient | undefined;
 let overNetwork: EngineClient | undefined;
 
 answerRequests<SharedRequest, SharedAnswer>(async (request) => {
-  if (request.kind === "check") {
-    // It loads a second build of the engine, which would slow down the other measurements' starts.
-    const { measureCheckCost } = await import("./check-cost.js");
-    const { dataDir, valueBytes, durationMs } = request;
-    const cost = await measureCheckCost(dataDir, new Uint8Array(valueBytes), durationMs);
-    return { isHost: true, ...cost };
-  }
   const ms = await execute(request);
   return { isHost: engine?.host?.isSelf === true, ms };
 });
 
-async function execute(request: Exclude<SharedRequest, { kind: "check" }>): Promise<number> {
+async function execute(request: SharedRequest): Promise<number> {
   if (request.kind === "start") {
     const { dataDir, listen } = request;
     engine = await SharedEngine.start(listen === undefined ? dataDir : { dataDir, listen });

@@ -13,13 +13,6 @@ export type SharedRequest =
       readonly valueBytes: number;
       readonly address?: string;
     }
-  /** Times puts with and without the log file check. */
-  | {
-      readonly kind: "check";
-      readonly dataDir: string;
-      readonly durationMs: number;
-      readonly valueBytes: number;
-    }
   /** Responds once this process has become the elected leader. */
   | { readonly kind: "lead" };
 
@@ -27,8 +20,6 @@ export interface SharedAnswer {
   readonly isHost: boolean;
   /** The median call duration. */
   readonly ms: number;
-  /** For `check`: the median of the puts without the check. */
-  readonly uncheckedMs?: number;
 }
 
 export type SharedProcess = AskedProcess<SharedRequest, SharedAnswer>;

@@ -7,7 +7,6 @@ import { Latencies } from "../load/latencies.js";
 import { type Load, type LoadFigures, mustExist } from "../load/load.js";
 import { runLocalReads } from "../load/local-reads.js";
 import { runOpenLoop } from "../load/open-loop.js";
-import { measurePhases } from "../phases/measure-phases.js";
 import type { LoadAnswer, LoadRequest } from "./load-requests.js";
 import { type Opened, openTarget } from "./open-target.js";
 
@@ -30,10 +29,6 @@ class LoadedTarget {
         return {};
       case "load":
         return { load: await this.#load(request.load, request.durationMs) };
-      case "phases": {
-        const run = () => this.#load(request.load, request.durationMs);
-        return { phases: await measurePhases(run) };
-      }
       case "leader": {
         const leaderId = await this.#opened.leaderId();
         return leaderId === undefined ? {} : { leaderId };

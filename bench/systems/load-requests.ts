@@ -1,5 +1,4 @@
 import type { Load, LoadFigures } from "../load/load.js";
-import type { PhaseCosts } from "../phases/phase-costs.js";
 
 /** Where a load process sends its operations. */
 export type Target =
@@ -31,14 +30,11 @@ export type LoadRequest =
   /** Puts every key once. */
   | { readonly kind: "fill" }
   | { readonly kind: "load"; readonly load: Load; readonly durationMs: number }
-  /** Profiles a load and returns its CPU time by phase. */
-  | { readonly kind: "phases"; readonly load: Load; readonly durationMs: number }
   | { readonly kind: "leader" }
   | { readonly kind: "close" };
 
 export interface LoadAnswer {
   readonly load?: LoadFigures;
-  readonly phases?: PhaseCosts;
   /** The current leader, once this process knows one that is ready. */
   readonly leaderId?: number;
 }

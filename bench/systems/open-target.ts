@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "@d-engine/harness";
 import type * as Server from "@d-engine/server";
-import type { EngineClient } from "d-engine";
+import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { connect } from "d-engine/client";
 import { Etcd3 } from "etcd3";
 import { keyBytes, type Put } from "../load/keys.js";
@@ -10,11 +10,6 @@ import type { Operation } from "../load/load.js";
 import { oneByteString, RawLimit } from "../raw/raw-limit.js";
 import { RawLog } from "../raw/raw-log.js";
 import type { Target } from "./load-requests.js";
-
-/** A profile by module needs the workspace build; see `startLoadProcess`. */
-const { EmbeddedEngine } = process.execArgv.includes("--conditions=d-engine-modules")
-  ? await import("@d-engine/harness/workspace")
-  : await import("d-engine");
 
 const readyTimeoutMs = 60_000;
 /** Generous, so that calls do not time out on a busy machine. */

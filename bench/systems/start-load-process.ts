@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
+import { AskedProcess, profilingFlags } from "../asked-process.js";
 import type { Load, LoadFigures } from "../load/load.js";
 import type { LoadAnswer, LoadRequest, Target } from "./load-requests.js";
 import type { SystemOptions } from "./system.js";
@@ -8,23 +8,13 @@ export type LoadProcess = AskedProcess<LoadRequest, LoadAnswer>;
 
 const program = fileURLToPath(new URL("./load-process.js", import.meta.url));
 
-interface LoadProcessOptions extends Pick<SystemOptions, "keys" | "valueBytes" | "profileDir"> {
-  /** Load the engine's unbundled modules, so that profiles show their file names. */
-  readonly modules?: boolean;
-}
-
 /** Starts a process that generates load on `target`. */
 export async function startLoadProcess(
   name: string,
   target: Target,
-  { keys, valueBytes, profileDir, modules = false }: LoadProcessOptions,
+  { keys, valueBytes, profileDir }: Pick<SystemOptions, "keys" | "valueBytes" | "profileDir">,
 ): Promise<LoadProcess> {
-  const conditions = modules ? ["--conditions=d-engine-modules"] : [];
-  const profiling =
-    profileDir === undefined
-      ? []
-      : ["--cpu-prof", `--cpu-prof-dir=${profileDir}`, `--cpu-prof-name=${name}.cpuprofile`];
-  const started: LoadProcess = new AskedProcess(name, program, [...conditions, ...profiling]);
+  const started: LoadProcess = new AskedProcess(name, program, profilingFlags(name, profileDir));
   try {
     await started.ask({ kind: "open", target, keys, valueBytes });
     return started;
