@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import type { Measurement } from "./judge/figures.js";
-import type { MachineFacts } from "./machine/describe.js";
+import { describeCommit, describeMachine, type MachineFacts } from "./machine/describe.js";
 import type { MachineUse } from "./machine/machine-watch.js";
 import type { Table } from "./report/scenario-table.js";
 import type { ScenarioName } from "./scenarios/index.js";
@@ -23,15 +23,13 @@ export interface ScenarioResult {
 }
 
 /** The commands that have a table of their own, in the order of the page of all results. */
-export const TABLE_NAMES = ["jobs", "jobCost", "steps", "machines", "redis"] as const;
+export const TABLE_NAMES = ["queues", "jobCost", "jobs", "steps", "machines", "redis"] as const;
 export type TableName = (typeof TABLE_NAMES)[number];
 
 /** The output of a command that has a table of its own. */
 export interface JobsResult
   extends Pick<ScenarioResult, "title" | "notes" | "disturbances" | "run"> {
   readonly table: Table;
-  /** One sentence for each subject that has a lower rate than BullMQ on Valkey. */
-  readonly losses: readonly string[];
 }
 
 /** When and where figures were measured. */
@@ -55,6 +53,19 @@ export interface BenchResult extends Run, Readonly<Partial<Record<TableName, Job
 /** Adds the format version. */
 export function benchResult(result: Omit<BenchResult, "format">): BenchResult {
   return { format: FORMAT, ...result };
+}
+
+/** Describes a run that starts now, and has no figures yet. */
+export function emptyResult(isQuick: boolean): BenchResult {
+  const commit = describeCommit();
+  return benchResult({
+    at: new Date().toISOString(),
+    ...(commit === undefined ? {} : { commit }),
+    machine: describeMachine(),
+    isQuick,
+    scenarios: {},
+    failures: {},
+  });
 }
 
 /** Reads a file written by `--json`. */

@@ -1,11 +1,14 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { reportSkipped } from "../tools/checks/interop/foreign-client.js";
 import { readBenchResult } from "./bench-result.js";
+import { missingFor, TRAITS } from "./jobs/subjects.js";
 import { judge } from "./judge/judge.js";
 import { SIZE_TARGETS } from "./judge/size-targets.js";
-import { findValkey } from "./peers/valkey-server.js";
+import { QUEUES } from "./queues/queues.js";
 
 const root = join(import.meta.dirname, "..");
 /** `npm run test:long` builds it. */
@@ -49,30 +52,32 @@ it("npm run bench with --quick runs the single-node, events and shared scenarios
   }
 }, 300_000);
 
-it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", () => {
-  mkdirSync(join(root, ".tmp"), { recursive: true });
-  const dir = mkdtempSync(join(root, ".tmp", "bench-"));
+it("npm run bench -- queues with --quick measures every installed subject, and cleans up", () => {
+  // Postgres may run as another user, who cannot reach the checkout.
+  const folder = mkdtempSync(join(tmpdir(), "bench-"));
+  chmodSync(folder, 0o755);
   try {
-    const hasValkey = findValkey() !== undefined;
-    if (!hasValkey) process.stderr.write("BullMQ on Valkey skipped: no valkey- or redis-server\n");
-    const subjects = hasValkey ? ["queue", "backend", "valkey"] : ["queue", "backend"];
-    const args = [main, "jobs", "throughput", "--quick", "--shapes", "1x4"];
-    const { status, stdout, stderr } = spawnSync(
+    const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
+    const subjects = QUEUES.subjects.filter((subject) => {
+      const missing = missingFor(subject).join(" and ");
+      if (missing !== "") reportSkipped(`${subject} in the benchmark`, `needs ${missing}`);
+      return missing === "";
+    });
+    const options = subjects.map((subject) => TRAITS[subject].option).join(",");
+    const args = [main, "queues", "throughput", "--quick", "--shapes", "1x4"];
+    const { status, stderr } = spawnSync(
       process.execPath,
-      [...args, "--subjects", subjects.join(","), "--dir", dir],
+      [...args, "--subjects", options, "--dir", dir, "--json", json],
       { cwd: root, encoding: "utf8", timeout: 280_000 },
     );
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
-    const cells =
-      stdout
-        .split("\n")
-        .find((line) => line.includes("Jobs/s"))
-        ?.split(/ {2,}/) ?? [];
-    const figures = cells.slice(1, 1 + subjects.length);
-    expect(figures).toEqual(subjects.map(() => expect.stringMatching(/^ *[1-9]/)));
+    const { queues, isQuick } = readBenchResult(json);
+    const figures = subjects.map(() => expect.stringMatching(/^[1-9]/));
+    expect(queues?.table.rows.map((cells) => cells.slice(1, -1))).toEqual([figures]);
+    expect(isQuick).toBe(true);
     expect(readdirSync(dir)).toEqual([]);
   } finally {
-    rmSync(dir, { recursive: true, force: true });
+    rmSync(folder, { recursive: true, force: true });
   }
 }, 300_000);
 

@@ -1,9 +1,11 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { JOB_COST_HELP, jobCost } from "./job-cost/job-cost.js";
-import { JOBS_HELP, jobs } from "./jobs/jobs.js";
+import { JOBS, JOBS_HELP } from "./jobs/jobs.js";
+import { measureRows } from "./jobs/measure-rows.js";
 import { judge } from "./judge/judge.js";
 import { MACHINES_HELP, machines } from "./machines/machines.js";
+import { QUEUES, QUEUES_HELP } from "./queues/queues.js";
 import { REDIS_HELP, redis } from "./redis/redis.js";
 import { regress } from "./regress.js";
 import { printJudgements, printScenario } from "./report/print.js";
@@ -29,6 +31,7 @@ absolute figures.
 Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
+       npm run bench -- queues [ROW]… [options]
        npm run bench -- jobs [ROW]… [options]
        npm run bench -- job-cost [options]
        npm run bench -- steps [options]
@@ -72,6 +75,9 @@ regress   compares the default scenarios with the last release's ratios in bench
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
 ${REPORT_HELP}
+
+The commands below print a table each. --json FILE adds it to the run in FILE, or creates that file.
+${QUEUES_HELP}
 ${JOBS_HELP}
 ${JOB_COST_HELP}
 ${STEPS_HELP}
@@ -87,7 +93,8 @@ async function main(args: readonly string[]): Promise<number> {
   const [command, ...rest] = args;
   if (command === "regress") return await regress(root, rest);
   if (command === "scale") return await scale(rest);
-  if (command === "jobs") return await jobs(rest);
+  if (command === "queues") return await measureRows(QUEUES, rest);
+  if (command === "jobs") return await measureRows(JOBS, rest);
   if (command === "job-cost") return await jobCost(rest);
   if (command === "steps") return await steps(rest);
   if (command === "redis") return await redis(rest);

@@ -1,7 +1,9 @@
 /** What the commands that print a table of their own have in common. */
+import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import {
   type BenchResult,
+  emptyResult,
   readBenchResult,
   type TableName,
   writeBenchResult,
@@ -16,7 +18,7 @@ export interface TableOptions {
   readonly repetitions: number;
   readonly seconds: number;
   readonly profileDir: string | undefined;
-  /** The run that the table joins. It is read first, so that a wrong path wastes no measurement. */
+  /** The run that the table joins. */
   readonly saved: { readonly path: string; readonly run: BenchResult } | undefined;
 }
 
@@ -34,27 +36,34 @@ export function parseTableOptions(
       json: { type: "string" },
     },
   });
-  const path = values.json;
   return {
     dir: values.dir,
     repetitions: Math.ceil(positive("repetitions", values.repetitions)),
     seconds: positive("seconds", values.seconds),
     profileDir: values.profile,
-    saved: path === undefined ? undefined : { path, run: readBenchResult(path) },
+    saved: openSavedRun(values.json, false),
   };
+}
+
+/** Reads the file, or creates it. Call this first, so that a wrong path wastes no measurement. */
+export function openSavedRun(path: string | undefined, isQuick: boolean): TableOptions["saved"] {
+  if (path === undefined) return undefined;
+  if (!existsSync(path)) writeBenchResult(path, emptyResult(isQuick));
+  const run = readBenchResult(path);
+  return { path, run: { ...run, isQuick: run.isQuick || isQuick } };
 }
 
 /** Prints the table, and adds it to the saved run. */
 export function finishTable(
   name: TableName,
-  measured: { title: string; table: Table; method: string; machine: MachineWatch },
-  { saved }: TableOptions,
+  measured: { title: string; table: Table; notes: readonly string[]; machine: MachineWatch },
+  { saved }: Pick<TableOptions, "saved">,
 ): void {
-  const { title, table, method, machine } = measured;
+  const { title, table, notes, machine } = measured;
   const reasons = disturbances(machine.end(), processorCount());
   printTable(table);
-  console.log(method);
+  for (const note of notes) console.log(note);
   for (const reason of reasons) console.log(`Disturbed: ${reason}.`);
-  const result = { title, table, notes: [method], disturbances: reasons, losses: [] };
+  const result = { title, table, notes, disturbances: reasons };
   if (saved !== undefined) writeBenchResult(saved.path, { ...saved.run, [name]: result });
 }

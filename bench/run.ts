@@ -1,10 +1,9 @@
 import {
   type BenchResult,
-  benchResult,
+  emptyResult,
   type ScenarioResult,
   writeBenchResult,
 } from "./bench-result.js";
-import { describeCommit, describeMachine } from "./machine/describe.js";
 import { disturbances, MachineWatch, processorCount } from "./machine/machine-watch.js";
 import { SCENARIOS, type ScenarioName } from "./scenarios/index.js";
 import type { Scenario } from "./scenarios/scenario.js";
@@ -20,17 +19,9 @@ export async function run(
   onScenario: (result: ScenarioResult) => void,
 ): Promise<BenchResult> {
   const startedMs = performance.now();
-  const commit = describeCommit();
   const scenarios: Partial<Record<ScenarioName, ScenarioResult>> = {};
   const failures: Partial<Record<ScenarioName, string>> = {};
-  const result = benchResult({
-    at: new Date().toISOString(),
-    ...(commit === undefined ? {} : { commit }),
-    machine: describeMachine(),
-    isQuick: settings.isQuick,
-    scenarios,
-    failures,
-  });
+  const result = { ...emptyResult(settings.isQuick), scenarios, failures };
   for (const [at, name] of settings.scenarios.entries()) {
     const of = `${name} (${at + 1} of ${settings.scenarios.length})`;
     const progress = (line: string) => {

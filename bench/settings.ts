@@ -144,7 +144,7 @@ function scaleOf(defaults: Scale, values: Partial<Record<SizeOption, string | un
   throw new RangeError(`--peer-share must be at most 1, got ${scale.peerShare}`);
 }
 
-function builtCheckout(path: string): string {
+export function builtCheckout(path: string): string {
   if (existsSync(join(path, "lib", "index.cjs"))) return resolve(path);
   throw new RangeError(`--baseline must be a built checkout, but ${path} has no lib/index.cjs`);
 }

@@ -54,7 +54,11 @@ export async function jobCost(args: readonly string[]): Promise<number> {
     "The time is that of all processes, from the add until the last end is stored. " +
     `A group has ${GROUP_JOBS} jobs, and all children have the same parent. A ratio compares with the plain job.`;
   const table = { header: ["CPU µs per job", ...roles, "Target"], rows };
-  finishTable("jobCost", { title: "What a job's features cost", table, method, machine }, settings);
+  finishTable(
+    "jobCost",
+    { title: "What a job's features cost", table, notes: [method], machine },
+    settings,
+  );
   return 0;
 }
 

@@ -1,7 +1,8 @@
 import { median } from "../judge/statistics.js";
 import { millis, times } from "../report/text.js";
-import type { ColdCall, Subject } from "./job-calls.js";
+import type { ColdCall } from "./job-calls.js";
 import { type JobContext, type JobRow, type Measure, medianRatio, summary } from "./job-rows.js";
+import type { Subject } from "./subjects.js";
 import { Testbed } from "./testbed.js";
 
 const gapMs = 50;

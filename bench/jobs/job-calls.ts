@@ -2,21 +2,29 @@ import type { JobCalls } from "./job-process.js";
 
 export const PAYLOAD_BYTES = 256;
 
-export const SUBJECTS = [
-  "queue()",
-  "BullMQ backend",
-  "BullMQ on Valkey",
-  "plainjob on SQLite",
-] as const;
-export type Subject = (typeof SUBJECTS)[number];
-
 export type ColdCall = "put" | "lock" | "job";
 
 export type Store =
-  | { readonly kind: "directory"; readonly dataDir: string; readonly mayHost: boolean }
+  | {
+      readonly kind: "directory";
+      readonly dataDir: string;
+      readonly mayHost: boolean;
+      /** Another build of d-engine to run. */
+      readonly checkout: string | undefined;
+    }
+  | { readonly kind: "postgres"; readonly url: string }
   | { readonly kind: "cluster"; readonly addresses: string[] }
   | { readonly kind: "sqlite"; readonly folder: string }
   | { readonly kind: "valkey"; readonly port: number };
+
+/** One call of a handler. */
+export interface JobRun {
+  readonly number: number;
+  readonly startedMs: number;
+  /** The time since the job was due, or else since its `add`. */
+  readonly waitedMs: number;
+  readonly dueMs: number | undefined;
+}
 
 export interface JobRequest {
   readonly name: keyof JobCalls;

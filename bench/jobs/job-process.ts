@@ -1,28 +1,27 @@
 /** A store, producer or worker of the job benchmark. */
 import { setTimeout as delay } from "node:timers/promises";
-import { EmbeddedEngine, type Engine, SharedEngine } from "d-engine";
+import { EmbeddedEngine, type Engine } from "d-engine";
 import { connect, type EngineClient } from "d-engine/client";
 import type { QueueSettings } from "d-engine/jobs";
 import type { Redis } from "ioredis";
 import { answerRequests } from "../asked-process.js";
 import { memoryInUse } from "../load/memory.js";
+import { loadBuild } from "../peers/load-build.js";
 import { openStore } from "../peers/open-store.js";
+import type { BenchQueue, Closable, JobLoad, Payload, WorkSettings } from "./bench-queue.js";
 import {
   type ColdCall,
   type JobRequest,
+  type JobRun,
   machineMs,
   PAYLOAD_BYTES,
   type Store,
-  type Subject,
 } from "./job-calls.js";
-import {
-  type BenchQueue,
-  type BenchWorker,
-  openOwnQueue,
-  type Payload,
-  type WorkSettings,
-} from "./open-queue.js";
+import { openPgBossQueue } from "./open-pg-boss-queue.js";
+import { openOwnQueue } from "./open-queue.js";
 import { openSqliteQueue } from "./open-sqlite-queue.js";
+import { openWorkflowQueue } from "./open-workflow-queue.js";
+import type { Subject } from "./subjects.js";
 
 const fillBatch = 500;
 const fillConcurrency = 4;
@@ -32,22 +31,33 @@ let client: EngineClient | undefined;
 let redis: Redis | undefined;
 let joined: Store;
 let jobs: BenchQueue;
-let worker: BenchWorker;
-/** When each handler of the current worker started, and how long after its `add`. */
-let runs: { startedMs: number; waitedMs: number }[] = [];
+let worker: Closable;
+let schedules: Closable;
+/** The runs of the current worker. */
+let runs: JobRun[] = [];
 let added = 0;
 
 /** Returns data whose JSON has `PAYLOAD_BYTES` bytes. */
-function payload(): Payload {
-  const addedMs = machineMs();
-  const overhead = JSON.stringify({ addedMs, text: "" }).length;
-  return { addedMs, text: "x".repeat(PAYLOAD_BYTES - overhead) };
+function payload(due: Pick<Payload, "dueMs"> = {}): Payload {
+  const fields = { number: added++, addedMs: machineMs(), ...due, text: "" };
+  return { ...fields, text: "x".repeat(PAYLOAD_BYTES - JSON.stringify(fields).length) };
+}
+
+async function openQueue(subject: Subject, load: JobLoad): Promise<BenchQueue> {
+  if (joined.kind === "sqlite") return await openSqliteQueue(joined.folder, load);
+  if (joined.kind === "postgres")
+    return await (subject === "pg-boss" ? openPgBossQueue : openWorkflowQueue)(joined.url, load);
+  if (subject === "queue()" || subject === "baseline")
+    return openOwnQueue(client!, load, joined.kind === "directory" ? joined.checkout : undefined);
+  // BullMQ takes long to load, and most processes do not need it.
+  const { openBullQueue } = await import("./open-bull-queue.js");
+  return openBullQueue(client ?? redis!, load);
 }
 
 /** Returns a function that adds a job, and resolves when this process runs it. */
 async function jobCaller(): Promise<() => Promise<unknown>> {
   let onRun: () => void;
-  worker = jobs.work(async () => onRun(), { slots: 1 });
+  worker = await jobs.work(async () => onRun(), { slots: 1 });
   return () =>
     new Promise<void>((resolve, reject) => {
       onRun = resolve;
@@ -56,7 +66,8 @@ async function jobCaller(): Promise<() => Promise<unknown>> {
 }
 
 async function storeCaller(call: "put" | "lock"): Promise<() => unknown> {
-  if (joined.kind === "cluster") throw new Error("cold calls are measured on one machine");
+  if (joined.kind === "cluster" || joined.kind === "postgres")
+    throw new Error(`cold calls are not measured on a ${joined.kind} store`);
   const target =
     joined.kind !== "directory" ? joined : ({ kind: "d-engine", folder: joined.dataDir } as const);
   const { put, withLock } = await openStore(target, "x".repeat(PAYLOAD_BYTES));
@@ -70,6 +81,7 @@ const calls = {
       redis = new (await import("ioredis")).Redis(store.port, "127.0.0.1");
     else if (store.kind === "cluster") client = await connect(store.addresses);
     else if (store.kind === "directory") {
+      const { SharedEngine } = loadBuild("d-engine", store.checkout);
       engine = await SharedEngine.start({ dataDir: store.dataDir, mayHost: store.mayHost });
       client = engine.client();
     }
@@ -80,26 +92,20 @@ const calls = {
     await engine.waitReady({ timeoutMs: 30_000 });
   },
 
-  async open(subject: Subject, name: string): Promise<void> {
-    if (subject === "queue()") jobs = openOwnQueue(client!, name);
-    else if (joined.kind === "sqlite") jobs = await openSqliteQueue(joined.folder, name);
-    else {
-      // BullMQ takes long to load, and most processes do not need it.
-      const { openBullQueue } = await import("./open-bull-queue.js");
-      jobs = openBullQueue(client ?? redis!.options.port!, name);
-    }
+  async open(subject: Subject, load: JobLoad): Promise<void> {
+    jobs = await openQueue(subject, load);
   },
 
   async configure(config: QueueSettings): Promise<void> {
-    await jobs.configure(config);
+    await jobs.configure!(config);
   },
 
   /** Adds `count` jobs, spread evenly over `groups` groups unless that is 0. */
   async fill(count: number, groups = 0): Promise<void> {
     const end = added + count;
     const next = () => {
-      const number = added++;
-      return { data: payload(), ...(groups === 0 ? {} : { group: `group-${number % groups}` }) };
+      const data = payload();
+      return { data, ...(groups === 0 ? {} : { group: `group-${data.number % groups}` }) };
     };
     const addBatches = async (): Promise<void> => {
       while (added < end) {
@@ -108,7 +114,25 @@ const calls = {
     };
     // Concurrent batches would compete for the same groups.
     await Promise.all(Array.from({ length: groups === 0 ? fillConcurrency : 1 }, addBatches));
+    await jobs.afterFill?.();
   },
+
+  /** Adds `count` jobs, one every `gapMs`. Each is due `delayMs` later. */
+  async addDelayed(count: number, { delayMs, gapMs }: Record<"delayMs" | "gapMs", number>) {
+    const beganMs = machineMs();
+    for (let at = 0; at < count; at++) {
+      await delay(Math.max(0, beganMs + at * gapMs - machineMs()));
+      await jobs.add(payload({ dueMs: Date.now() + delayMs }));
+    }
+  },
+
+  async schedule(count: number): Promise<void> {
+    schedules = await jobs.schedule!(Array.from({ length: count }, () => payload()));
+  },
+
+  unschedule: () => schedules.close(),
+  countUnfinished: () => jobs.countUnfinished(),
+  takeRecords: () => jobs.takeRecords(),
 
   /** Alternates single adds and puts, each after `gapMs` of rest. Returns the puts' durations. */
   async trickle(count: number, gapMs: number): Promise<number[]> {
@@ -142,9 +166,14 @@ const calls = {
   /** Starts a worker. Its handler returns at once, or never if `hangs` is set. */
   async work(settings: WorkSettings, hangs = false): Promise<void> {
     runs = [];
-    worker = jobs.work(async ({ addedMs }) => {
+    worker = await jobs.work(async ({ number, addedMs, dueMs }) => {
       const startedMs = machineMs();
-      runs.push({ startedMs, waitedMs: startedMs - addedMs });
+      // `Date.now()` has only whole milliseconds.
+      const waitedMs =
+        dueMs === undefined
+          ? startedMs - addedMs
+          : performance.timeOrigin + performance.now() - dueMs;
+      runs.push({ number, startedMs, waitedMs, dueMs });
       if (hangs) await new Promise(() => undefined);
     }, settings);
   },
@@ -152,11 +181,11 @@ const calls = {
   /** Runs at least `count` jobs and leaves the others waiting. Returns how many ran. */
   async workOff(count: number, settings: WorkSettings): Promise<number> {
     let ran = 0;
-    await new Promise<void>((resolve) => {
-      worker = jobs.work(async () => {
-        if (++ran === count) resolve();
-      }, settings);
-    });
+    const { promise: hasRun, resolve } = Promise.withResolvers<void>();
+    worker = await jobs.work(async () => {
+      if (++ran === count) resolve();
+    }, settings);
+    await hasRun;
     await worker.close();
     return ran;
   },

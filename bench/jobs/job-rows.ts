@@ -1,6 +1,7 @@
 import { median, spread } from "../judge/statistics.js";
 import { percent } from "../report/text.js";
-import type { Subject } from "./job-calls.js";
+import type { JobLoad } from "./bench-queue.js";
+import type { Subject } from "./subjects.js";
 
 /** A number of worker processes, and how many jobs each runs at a time. */
 export interface Shape {
@@ -12,6 +13,12 @@ export interface JobContext {
   /** An empty folder on the disk under test. */
   readonly folder: string;
   readonly subjects: readonly Subject[];
+  /** The checkout that the subject `baseline` runs. */
+  readonly baseline: string | undefined;
+  /** Default: `plain`. */
+  readonly load?: JobLoad;
+  /** A smoke test is small, and is not warmed up. */
+  readonly isQuick: boolean;
   readonly repetitions: number;
   /** The approximate duration of one repetition for one subject. */
   readonly durationMs: number;
@@ -27,8 +34,6 @@ export interface JobRow {
   readonly what: string;
   readonly figures: Partial<Record<Subject, string>>;
   readonly target: string;
-  /** The name of the load, for each subject that has a lower rate than BullMQ on Valkey. */
-  readonly slower?: Partial<Record<Subject, string>>;
 }
 
 export type Measure = (context: JobContext) => Promise<readonly JobRow[]>;

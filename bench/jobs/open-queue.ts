@@ -1,43 +1,55 @@
 import { isEngineError } from "d-engine";
 import type { EngineClient } from "d-engine/client";
-import { type QueueSettings, queue } from "d-engine/jobs";
-
-export interface Payload {
-  /** When `add` was called, on the machine's monotonic clock. */
-  readonly addedMs: number;
-  readonly text: string;
-}
-
-export interface WorkSettings {
-  readonly slots: number;
-  /** The TTL of the worker's lease. BullMQ on Valkey has none. */
-  readonly ttlMs?: number;
-}
-
-export interface BenchWorker {
-  close(): Promise<void>;
-}
-
-/** The operations that `queue()` and BullMQ have in common. */
-export interface BenchQueue {
-  add(data: Payload): Promise<unknown>;
-  addMany(jobs: readonly { data: Payload; group?: string }[]): Promise<unknown>;
-  work(handler: (data: Payload) => Promise<void>, settings: WorkSettings): BenchWorker;
-  configure(config: QueueSettings): Promise<unknown>;
-}
+import { loadBuild } from "../peers/load-build.js";
+import {
+  type BenchQueue,
+  delayMsOf,
+  type JobLoad,
+  type Payload,
+  RECORD_PREFIX,
+  SCHEDULE_CRON,
+} from "./bench-queue.js";
 
 /** Only the loss of a killed worker's job is expected. */
 function onError(error: unknown): void {
   if (!isEngineError(error, "LOCK_LOST")) console.error(error);
 }
 
-export function openOwnQueue(client: EngineClient, name: string): BenchQueue {
-  const jobs = queue<Payload>(client, name);
+/** Opens a queue of this build, or of the one in `checkout`. */
+export function openOwnQueue(
+  client: EngineClient,
+  load: JobLoad,
+  checkout: string | undefined,
+): BenchQueue {
+  const jobs = loadBuild("d-engine/jobs", checkout).queue<Payload>(client, "bench");
   return {
-    add: (data) => jobs.add(data),
+    add: (data) =>
+      data.dueMs === undefined ? jobs.add(data) : jobs.add(data, { delayMs: delayMsOf(data) }),
     addMany: (many) => jobs.addMany(many),
     work: (handler, { slots, ...lease }) =>
-      jobs.work((job) => handler(job.data), { concurrency: slots, ...lease, onError }),
+      jobs.work(
+        (job) => {
+          const { data } = job;
+          if (load === "records")
+            job.onComplete((tx) => tx.put(RECORD_PREFIX + data.number, data.text));
+          return handler(data);
+        },
+        { concurrency: slots, ...lease, onError },
+      ),
+    async countUnfinished() {
+      const { waiting, delayed, active, failed } = await jobs.counts();
+      return waiting + delayed + active + failed;
+    },
+    takeRecords: () => client.deleteRange({ prefix: RECORD_PREFIX }),
+    async schedule(payloads) {
+      const { schedule } = loadBuild("d-engine/coordination", checkout);
+      const all = payloads.map((data) =>
+        schedule(client, `${data.number}`, SCHEDULE_CRON, ({ at }) =>
+          jobs.add({ ...data, dueMs: at.getTime() }),
+        ),
+      );
+      return { close: async () => void (await Promise.all(all.map((one) => one.close()))) };
+    },
     configure: (config) => jobs.configure(config),
   };
 }

@@ -1,8 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { millis } from "../report/text.js";
-import { machineMs, type Subject } from "./job-calls.js";
+import type { WorkSettings } from "./bench-queue.js";
+import { machineMs } from "./job-calls.js";
 import { counted, type JobContext, type JobRow, type Measure, summary } from "./job-rows.js";
-import type { WorkSettings } from "./open-queue.js";
+import type { Subject } from "./subjects.js";
 import { runJobs, Testbed, untilRun } from "./testbed.js";
 
 const clusterTtlMs = 2_000;

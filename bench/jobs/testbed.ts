@@ -1,12 +1,14 @@
-import { mkdtempSync } from "node:fs";
+import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freeAddresses } from "@d-engine/harness";
-import { startValkey, type ValkeyServer } from "../peers/valkey-server.js";
-import type { Store, Subject } from "./job-calls.js";
+import { startPostgres } from "../peers/postgres-server.js";
+import { startValkey } from "../peers/valkey-server.js";
+import type { WorkSettings } from "./bench-queue.js";
+import type { Store } from "./job-calls.js";
 import { JobChild } from "./job-child.js";
 import type { JobContext } from "./job-rows.js";
-import type { WorkSettings } from "./open-queue.js";
+import type { Subject } from "./subjects.js";
 
 const pollMs = 50;
 /** Long enough for BullMQ on Valkey to find a stalled job. */
@@ -19,7 +21,7 @@ export class Testbed implements AsyncDisposable {
   readonly #label: string;
   readonly #folder: string;
   readonly #processes: JobChild[] = [];
-  #valkey: ValkeyServer | undefined;
+  #server: AsyncDisposable | undefined;
   #store: Store;
 
   /** `label` starts the names of the processes and of their CPU profiles. */
@@ -28,15 +30,30 @@ export class Testbed implements AsyncDisposable {
     this.#context = context;
     this.#label = `${label} ${subject}`;
     this.#folder = mkdtempSync(join(context.folder, "store-"));
-    this.#store = { kind: "directory", dataDir: this.#folder, mayHost: false };
+    const checkout = subject === "baseline" ? context.baseline : undefined;
+    this.#store = { kind: "directory", dataDir: this.#folder, mayHost: false, checkout };
+  }
+
+  /** Whether the store is d-engine. Valid once it has started. */
+  get isOurs(): boolean {
+    return this.#store.kind === "directory" || this.#store.kind === "cluster";
   }
 
   /** Starts the store in a process of its own. Returns the host, or a client of a peer. */
   async startStore(): Promise<JobChild> {
-    if (this.subject === "BullMQ on Valkey") {
-      this.#valkey = await startValkey(this.#folder);
-      this.#store = { kind: "valkey", port: this.#valkey.port };
-    } else if (this.subject === "plainjob on SQLite")
+    const { subject } = this;
+    if (subject === "BullMQ on Valkey" || subject === "BullMQ on Valkey, everysec") {
+      const appendfsync = subject === "BullMQ on Valkey" ? "always" : "everysec";
+      const valkey = await startValkey(this.#folder, { appendfsync, hz: 100 });
+      this.#server = valkey;
+      this.#store = { kind: "valkey", port: valkey.port };
+    } else if (subject === "pg-boss" || subject === "OpenWorkflow") {
+      // Postgres may run as another user.
+      chmodSync(this.#folder, 0o755);
+      const postgres = await startPostgres(join(this.#folder, "postgres"));
+      this.#server = postgres;
+      this.#store = { kind: "postgres", url: postgres.defaultUrl };
+    } else if (subject === "plainjob on SQLite")
       this.#store = { kind: "sqlite", folder: this.#folder };
     return await this.start("host", { mayHost: true });
   }
@@ -56,7 +73,7 @@ export class Testbed implements AsyncDisposable {
     const child = this.#fork(role);
     const store = this.#store;
     await child.call("join", store.kind === "directory" ? { ...store, mayHost } : store);
-    await child.call("open", this.subject, "bench");
+    await child.call("open", this.subject, this.#context.load ?? "plain");
     return child;
   }
 
@@ -73,7 +90,7 @@ export class Testbed implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     // The store ends last, so that no other process reports its loss.
     for (const child of this.#processes.reverse()) await child.end();
-    await this.#valkey?.[Symbol.asyncDispose]();
+    await this.#server?.[Symbol.asyncDispose]();
   }
 }
 

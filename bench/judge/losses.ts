@@ -1,4 +1,5 @@
-import type { BenchResult, ScenarioResult } from "../bench-result.js";
+import type { BenchResult, JobsResult, ScenarioResult } from "../bench-result.js";
+import { NOT_MEASURED, readCell } from "../report/readings.js";
 import { findMeasurement, ratios } from "./ratios.js";
 import { median } from "./statistics.js";
 
@@ -19,6 +20,24 @@ export function losses(scenarios: BenchResult["scenarios"]): string[] {
           return loads.length === 0 ? [] : [`${where} for ${loads.join("; ")}.`];
         }),
       );
+  });
+}
+
+/** Lists the rows of `bench queues` that have a ratio below 1. */
+export function queueLosses(queues: JobsResult | undefined): string[] {
+  if (queues === undefined) return [];
+  const { header, rows } = queues.table;
+  return header.slice(1, -1).flatMap((column, at) => {
+    const lost = rows
+      .filter(
+        (cells, row) =>
+          cells[at + 1] !== NOT_MEASURED && (readCell(queues, row, column).ratio ?? 1) < 1,
+      )
+      .map(([what = ""]) => what.replace(/^Jobs\/s(?:, processes × slots:)? /, ""));
+    const [ours, theirs] =
+      column === "BullMQ backend" ? [column, "BullMQ on Valkey"] : ["queue()", column];
+    const where = `${queues.title}: \`${ours}\` is slower than \`${theirs}\``;
+    return lost.length === 0 ? [] : [`${where} for ${lost.join("; ")}.`];
   });
 }
 

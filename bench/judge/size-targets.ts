@@ -33,7 +33,7 @@ const cached = ["host", "guest"].flatMap((role) =>
       subject: "this build",
       to: "baseline",
       figure: "perSecond",
-      bound: { atLeast: 0.9 },
+      bound: { atLeast: operation === "job" ? 0.95 : 0.9 },
     }),
   ),
 );

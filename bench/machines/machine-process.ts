@@ -4,7 +4,7 @@ import { Queue, Worker } from "bullmq";
 import { SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
 import { answerRequests } from "../asked-process.js";
-import { peer } from "../peers/open-store.js";
+import { peer } from "../peers/peer-packages.js";
 import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.js";
 
 /** Adds a job with this many steps. */

@@ -60,7 +60,11 @@ export async function machines(args: readonly string[]): Promise<number> {
     `Three processes each run ${CALLERS} producers and a worker with ${CALLERS} slots. ` +
     `BullMQ ran on ${valkey?.program} ${valkey?.version}. Each ratio is d-engine's rate divided by that of its column.`;
   const table = { header: ["Jobs per second", ...subjects, "Target"], rows };
-  finishTable("machines", { title: "Jobs on three machines", table, method, machine }, settings);
+  finishTable(
+    "machines",
+    { title: "Jobs on three machines", table, notes: [method], machine },
+    settings,
+  );
   return 0;
 }
 

@@ -1,10 +1,9 @@
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setImmediate as yieldOnce } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
 import type { EngineClient } from "d-engine";
 import type { Redlock } from "d-engine/adapters/redlock";
 import { loadBuild } from "./load-build.js";
+import { peer } from "./peer-packages.js";
 import type { PeerOperation, PeerTarget } from "./peer-requests.js";
 
 /** Each operation takes the name of its key or lock. */
@@ -109,22 +108,4 @@ function openSqlite(folder: string, value: string): Operations {
     "one lock": lock,
     job: noJobs,
   };
-}
-
-// Relative to `bench/dist/peers`.
-const requirePeer = createRequire(new URL("../../peers/package.json", import.meta.url));
-
-/** Like `peer`, for a package that only has ES modules. */
-export async function importPeer<Exports>(name: string): Promise<Exports> {
-  return (await import(pathToFileURL(requirePeer.resolve(name)).href)) as Exports;
-}
-
-export function peer<Exports>(name: string): Exports {
-  try {
-    return requirePeer(name) as Exports;
-  } catch (cause) {
-    throw new Error(`cannot load ${name}; run npm install and npm rebuild in bench/peers`, {
-      cause,
-    });
-  }
 }

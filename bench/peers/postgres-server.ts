@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { freeAddresses, Program } from "@d-engine/harness";
 
 export interface PostgresServer extends AsyncDisposable {
+  /** Names a database that the client must create, as DBOS does. */
   readonly url: string;
+  /** Names the database that a new server has. */
+  readonly defaultUrl: string;
   readonly version: string;
 }
 
@@ -25,7 +28,12 @@ function programOf(name: string): string {
 
 /** Whether the server's programs are installed. */
 export function hasPostgres(): boolean {
-  return spawnSync(programOf("postgres"), ["--version"]).status === 0;
+  return postgresVersion() !== undefined;
+}
+
+export function postgresVersion(): string | undefined {
+  const { status, stdout } = spawnSync(programOf("postgres"), ["--version"], { encoding: "utf8" });
+  return status === 0 ? /\d[\d.]*/.exec(stdout)?.[0] : undefined;
 }
 
 /** Postgres refuses to run as root. */
@@ -57,6 +65,7 @@ export async function startPostgres(
   await server.says(/ready to accept (read-only )?connections/);
   return {
     url: `postgres://postgres@${address}/steps`,
+    defaultUrl: `postgres://postgres@${address}/postgres`,
     version: /PostgreSQL ([\d.]+)/.exec(server.stderr)?.[1] ?? "of an unknown version",
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };

@@ -20,10 +20,20 @@ export function findValkey(): { readonly program: string; readonly version: stri
   return undefined;
 }
 
-/** Starts the server that `findValkey` finds. A durable one syncs each write before it responds. */
+interface ValkeyOptions {
+  /** Whether the server logs its writes. */
+  readonly isDurable?: boolean;
+  /** With `always`, the server syncs each write before it responds. */
+  readonly appendfsync?: "always" | "everysec";
+  /** How often a second the server checks its timeouts, and so wakes an idle BullMQ worker. */
+  readonly hz?: number;
+  readonly replicaOf?: number;
+}
+
+/** Starts the server that `findValkey` finds. */
 export async function startValkey(
   folder: string,
-  { isDurable = true, replicaOf }: { isDurable?: boolean; replicaOf?: number } = {},
+  { isDurable = true, appendfsync = "always", hz = 10, replicaOf }: ValkeyOptions = {},
 ): Promise<ValkeyServer> {
   const found = findValkey();
   if (found === undefined) {
@@ -32,7 +42,7 @@ export async function startValkey(
   const { program, version } = found;
   const [address = ""] = await freeAddresses(1);
   const [host = "", port = ""] = address.split(":");
-  const durable = isDurable ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
+  const durable = isDurable ? ["--appendonly", "yes", "--appendfsync", appendfsync] : [];
   const server = new Program([
     program,
     "--bind",
@@ -42,6 +52,7 @@ export async function startValkey(
     "--dir",
     folder,
     ...durable,
+    ...["--hz", String(hz)],
     ...["--repl-diskless-sync-delay", "0"],
     ...(replicaOf === undefined ? [] : ["--replicaof", host, String(replicaOf)]),
   ]);

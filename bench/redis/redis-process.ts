@@ -4,7 +4,7 @@ import { redisClass } from "d-engine/adapters/ioredis";
 import { channel } from "d-engine/coordination";
 import { answerRequests } from "../asked-process.js";
 import { median } from "../judge/statistics.js";
-import { peer } from "../peers/open-store.js";
+import { peer } from "../peers/peer-packages.js";
 import {
   PIPELINE_SETS,
   type RedisRequest,

@@ -80,6 +80,10 @@ export async function redis(args: readonly string[]): Promise<number> {
     `Values have ${VALUE_BYTES} bytes, and the publisher sends rounds of ${ROUND_MESSAGES} messages. ` +
     `The peer was ioredis on Valkey ${valkey.version}. A ratio above 1 means that d-engine is better.`;
   const table = { header: ["Test", ...subjects, "Target"], rows };
-  finishTable("redis", { title: "Messages and pipelines", table, method, machine }, settings);
+  finishTable(
+    "redis",
+    { title: "Messages and pipelines", table, notes: [method], machine },
+    settings,
+  );
   return 0;
 }

@@ -13,7 +13,7 @@ export interface Panel {
 }
 
 /** In pixels. */
-const size = { margin: 16, title: 44, panel: 384, name: 134, bar: 160, line: 21, gap: 34 } as const;
+const size = { margin: 16, title: 44, panel: 412, name: 162, bar: 160, line: 21, gap: 34 } as const;
 const columns = 2;
 
 /** The chart paints its own background, so it is readable even if the page has the other theme. */

@@ -77,6 +77,9 @@ export function rowsOf(source: JobsResult, pattern: RegExp): { row: number; what
   return found.length > 0 ? found : missing(`a row like ${pattern} in "${source.title}"`);
 }
 
+/** The cell of a subject that a row does not measure. */
+export const NOT_MEASURED = "–";
+
 /** Matches the median and the spread in a cell such as `2.6k ±18% (0.94×)`. */
 export const CELL_FIGURE = /^([\d.]+)([kM]?)(?: ±(\d+)%)?/;
 

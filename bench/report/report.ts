@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { drawBarChart } from "./bar-chart.js";
+import { gapsIn } from "./gaps.js";
 import { withSpeedSection } from "./readme-section.js";
 import { resultsPage } from "./results-page.js";
 import { updatedBy } from "./runs.js";
@@ -32,6 +33,7 @@ export function report(root: string, args: readonly string[]): number {
     writeFileSync(join(root, path), text);
     console.log(path);
   }
+  for (const gap of gapsIn(result)) console.error(`Left out, because it was not measured: ${gap}`);
   if (values.json !== undefined) writeBenchResult(values.json, result);
   return 0;
 }
@@ -39,11 +41,13 @@ export function report(root: string, args: readonly string[]): number {
 /** Returns the text of each generated file, by its path in the repository. */
 export function reportFiles(result: BenchResult): Map<string, string> {
   const questions = questionsOf(result);
+  const quoted = questions.flatMap(({ settings = [] }) => settings);
   const files = new Map([
     ["docs/benchmarks.md", userPage(result, questions)],
-    ["docs/internals/benchmark-results.md", resultsPage(result, readingsOf(questions))],
+    ["docs/internals/benchmark-results.md", resultsPage(result, readingsOf(questions), quoted)],
   ]);
   for (const { name, chart } of questions)
-    files.set(`${chartFolder}/${name}.svg`, drawBarChart(chart.title, chart.panels));
+    if (chart !== undefined)
+      files.set(`${chartFolder}/${name}.svg`, drawBarChart(chart.title, chart.panels));
   return files;
 }

@@ -5,10 +5,10 @@ import {
   TABLE_NAMES,
 } from "../bench-result.js";
 import { judge } from "../judge/judge.js";
-import { losses } from "../judge/losses.js";
+import { losses, queueLosses } from "../judge/losses.js";
 import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
 import { pageTable } from "./page-table.js";
-import { CELL_FIGURE, type Reading } from "./readings.js";
+import { CELL_FIGURE, NOT_MEASURED, type Reading } from "./readings.js";
 import { describeRun, quickWarning } from "./runs.js";
 import { scenarioTable, type Table } from "./scenario-table.js";
 import { targetTable } from "./verdict-table.js";
@@ -23,22 +23,26 @@ const introduction = [
 ];
 
 const legend = [
-  "Every subject syncs a write before it acknowledges it. Keys have 8 bytes, and all nodes and callers share one machine.",
+  "Every subject but Valkey with `everysec` syncs a write before it acknowledges it. Keys have 8 bytes, and all nodes and callers share one machine.",
   "A figure is the median of the repetitions, and ± is the distance from the slowest to the fastest.",
-  `${elsewhere} stands for a figure that is on the page for users. A column that would have only such figures is left out.`,
+  `${elsewhere} stands for a figure that is on the page for users. A row or column that would have only such figures is left out.`,
   "`to X` is the ratio to X in the same repetition, with a confidence interval. For a rate, above 1 means that d-engine is faster.",
   "`N callers` each wait for a response before the next call. `N each second` starts calls at a fixed rate.",
   "`CPU µs` is the CPU time of all processes per operation. The `raw limit` is a minimal durable store without any checks.",
   "`embedded`, `host` and SQLite run in the caller's process, so they save a round trip that all other subjects pay.",
 ];
 
-/** Renders the page for contributors: all results except the figures in `shown`. */
-export function resultsPage(result: BenchResult, shown: readonly Reading[]): string {
-  const { scenarios, failures, jobs } = result;
+/** Renders the page for contributors: all results except the figures in `shown` and the notes in `quoted`. */
+export function resultsPage(
+  result: BenchResult,
+  shown: readonly Reading[],
+  quoted: readonly string[] = [],
+): string {
+  const { scenarios, failures } = result;
   const commonNotes = sharedNotes(Object.values(scenarios));
   const sections: Section[] = Object.values(scenarios);
   sections.splice(1, 0, ...TABLE_NAMES.flatMap((name) => result[name] ?? []));
-  const slower = [...losses(scenarios), ...(jobs?.losses ?? [])];
+  const slower = [...queueLosses(result.queues), ...losses(scenarios)];
   return `${[
     GENERATED,
     "# Benchmark results",
@@ -52,7 +56,7 @@ export function resultsPage(result: BenchResult, shown: readonly Reading[]): str
     "## Where d-engine is slower",
     slower.length === 0 ? "In no measured load." : bullets(slower),
     "It also misses some of our [targets](#targets).",
-    ...sections.flatMap((section) => render(section, shown, commonNotes)),
+    ...sections.flatMap((section) => render(section, result, shown, [...commonNotes, ...quoted])),
     "## Targets",
     markdownTable(targetTable(judge(result))),
   ].join("\n\n")}\n`;
@@ -66,22 +70,29 @@ function sharedNotes(scenarios: readonly ScenarioResult[]): string[] {
 
 function render(
   section: Section,
+  result: BenchResult,
   shown: readonly Reading[],
-  commonNotes: readonly string[],
+  printedNotes: readonly string[],
 ): string[] {
-  const { title, notes, disturbances, run } = section;
+  const { title, notes, disturbances, run = result } = section;
+  const when = describeRun(run);
   const own = shown.filter(({ source }) => source === section);
   const table =
     "table" in section
-      ? without(section.table, own)
+      ? withoutEmptyRows(without(section.table, own))
       : pageTable(without(scenarioTable(section), own));
   return [
     `## ${title}`,
     ...(disturbances.length === 0 ? [] : [`**Disturbed:** ${disturbances.join("; ")}.`]),
     markdownTable(table),
-    ...notes.filter((note) => !commonNotes.includes(note)).map((note) => paragraph([note])),
-    ...(run === undefined ? [] : [paragraph([`This section was measured ${describeRun(run)}.`])]),
+    ...notes.filter((note) => !printedNotes.includes(note)).map((note) => paragraph([note])),
+    ...(when === describeRun(result) ? [] : [paragraph([`This section was measured ${when}.`])]),
   ];
+}
+
+function withoutEmptyRows({ header, rows }: Table): Table {
+  const says = (cell: string) => ![elsewhere, NOT_MEASURED, ""].includes(cell);
+  return { header, rows: rows.filter((cells) => cells.slice(1).some(says)) };
 }
 
 /** Replaces the shown figures with a mark, and drops the columns in which only marks remain. */

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { type BenchResult, readBenchResult } from "../bench-result.js";
 import { newestRelease } from "../regress.js";
 import { drawBarChart } from "./bar-chart.js";
+import { gapsIn } from "./gaps.js";
 import { readCell } from "./readings.js";
 import { withSpeedSection } from "./readme-section.js";
 import { reportFiles } from "./report.js";
@@ -45,13 +46,17 @@ describe("the benchmarks page for users", () => {
     expect(page).toContain(
       "the host makes 4,000 puts per second, a guest 1,000, and Valkey 2,000.",
     );
-    expect(page).toContain("The host is at least as fast as Valkey in all 9 tests.");
     expect(page).toContain("A guest is slower than Valkey in all 9 tests, and is only 50% as fast");
+    expect(pageOf(withRates({ host: 1, guest: 2, Valkey: 2, SQLite: 1 }))).toContain(
+      "A guest is at least as fast as Valkey in all 9 tests.",
+    );
     expect(page).toContain("the host is faster than SQLite: 4,000 per second against 500.");
   });
 
   it("prints losses in bold", () => {
-    expect(pageOf(made)).toContain("| Put, 1 caller | 4,000 | 1,000 | 2,000 | 2.0× | **0.50×** |");
+    expect(pageOf(made)).toContain(
+      "| Put, 1 caller | 4,000 | 1,000 | 2,000 | 500 | **0.50×** | 8.0× |",
+    );
   });
 
   it("counts a longer time as a loss", () => {
@@ -67,12 +72,12 @@ describe("the benchmarks page for users", () => {
   it("has figures that the page of all results does not repeat", () => {
     const page = pageOf(made, "docs/internals/benchmark-results.md");
     expect(page).toContain("|  | host | † | 7.00 | 2.00 | 8.00 |");
-    expect(page).toContain("| Steps per second | Guest ÷ DBOS | Target |");
-    expect(page).toMatch(/slots: 1 × 1 \| † \(\S+×\) \| † \(\S+×\) \| † \|/);
+    expect(page).toContain("| Steps per second | DBOS |");
+    expect(page).toMatch(/slots: 1 × 1 \| † \(\S+×\) \| † \(\S+×\) \|/);
   });
 
   it("names each run that its figures come from", () => {
-    const { jobs: _jobs, steps: _steps, ...rest } = recorded;
+    const { queues: _queues, jobs: _jobs, steps: _steps, ...rest } = recorded;
     const { run: _run, ...growth } = recorded.scenarios.growth!;
     const page = pageOf(updatedBy(recorded, { ...rest, commit: "abc", scenarios: { growth } }));
     expect(page).toMatch(/Some figures were measured .* Others were measured on \S+ at commit abc/);
@@ -93,6 +98,40 @@ describe("the benchmarks page for users", () => {
   });
 });
 
+describe("the sections on queues", () => {
+  const rows = [
+    ["Jobs/s, processes × slots: 1 × 1", "2.0k", "1.0k (2.00×)", "4.0k (0.50×)", ""],
+    ["Jobs/s in 1,000 groups: 1 × 1", "900", "–", "300 (3.00×)", ""],
+    ["Late, ms: 50 delayed jobs a second, median", "2.00", "3.00", "4.00", ""],
+    ["Late, ms: 100 schedules at once, median", "20.0", "30.0", "500", ""],
+  ];
+  const header = ["Measurement", "queue()", "BullMQ on Valkey", "pg-boss", "Target"];
+  const notes = ["Jobs have 256 bytes.", "pg-boss synced."];
+  const result = { ...recorded, queues: { ...recorded.queues!, table: { header, rows }, notes } };
+
+  it("give each product a row, with gaps for what it cannot do, and state its settings", () => {
+    const page = pageOf(result);
+    expect(page).toContain("| BullMQ on Valkey | 1,000 (2.0×) |  |");
+    expect(page).toContain("| pg-boss | 4,000 (**0.50×**) | 300 (3.0×) |");
+    expect(page).toContain("- pg-boss synced.");
+    expect(page).toContain("a delayed job typically starts 2 ms late, and a scheduled job 20 ms.");
+  });
+
+  it("are not repeated by the page of all results, which lists their losses", () => {
+    const page = pageOf(result, "docs/internals/benchmark-results.md");
+    expect(page).not.toMatch(/Late, ms|pg-boss synced/);
+    expect(page.match(/Job queues: .*?\./g)).toEqual([
+      "Job queues: `queue()` is slower than `pg-boss` for 1 × 1.",
+    ]);
+  });
+
+  it("name the peers and rows that the results lack", () => {
+    const gaps = gapsIn(result);
+    expect(gaps).toEqual(expect.arrayContaining(["queues: OpenWorkflow", "queues: records"]));
+    expect(gaps.join()).not.toMatch(/pg-boss|groups|delays|schedules/);
+  });
+});
+
 describe("the README's figures", () => {
   const readme = readFileSync(join(root, "README.md"), "utf8");
 
@@ -100,10 +139,9 @@ describe("the README's figures", () => {
     expect(readme).toBe(withSpeedSection(readme, questionsOf(recorded)));
   });
 
-  it("compare a guest with Valkey, and the host with SQLite", () => {
+  it("compare a guest with Valkey", () => {
     const text = withSpeedSection(readme, questionsOf(made));
     expect(text).toContain("against Valkey | **0.50×** | **0.50×** |");
-    expect(text).toContain("against SQLite | 8.0× | 8.0× |");
   });
 });
 

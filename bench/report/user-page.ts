@@ -1,12 +1,14 @@
 import type { BenchResult } from "../bench-result.js";
 import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
+import { coldStart } from "./questions/cold-start.js";
 import { besideEtcd } from "./questions/etcd.js";
-import { besideBullmq, besideDbos, besidePlainjob, coldStart } from "./questions/jobs.js";
 import { onThreeMachines } from "./questions/machines.js";
-import { besideRedis, besideSqlite } from "./questions/one-machine.js";
-import { figure, isLoss, type Question, ratioText } from "./questions/question.js";
+import { besideStores } from "./questions/one-machine.js";
+import { figure, isLoss, type Question, type Row, ratioText } from "./questions/question.js";
+import { besideQueues, lateStarts } from "./questions/queues.js";
 import { messagesBesideRedis } from "./questions/redis.js";
 import { asDataGrows } from "./questions/size.js";
+import { besideWorkflows } from "./questions/steps.js";
 import type { Reading } from "./readings.js";
 import { describeRun, quickWarning } from "./runs.js";
 import type { Table } from "./scenario-table.js";
@@ -14,7 +16,7 @@ import { percent } from "./text.js";
 
 const introduction = [
   "This page compares d-engine with the stores that you might use instead.",
-  "Every store was set to sync a write to disk before it acknowledges the write.",
+  "Unless a row says `everysec`, each store syncs a write to disk before it acknowledges the write.",
   "Redis does not do that by default, and its writes are faster without the sync.",
   "In place of Redis we measure Valkey, which is a fork of Redis.",
 ];
@@ -23,23 +25,23 @@ const legend = [
   "We measure both the [host and a guest](embedding.md#several-processes-one-directory) of a `SharedEngine`. A guest sends its calls to the host, as a Redis client sends its calls to the server.",
   "A **caller** makes one call, waits for the result, and then makes the next call.",
   "A figure is the median of several repetitions. The percentage after ± is the whole distance from the lowest repetition to the highest.",
-  "A ratio (**vs.**) above 1 means that d-engine is better. Ratios below 1, where d-engine loses, are bold. A ratio is taken within each repetition, so it can differ from the ratio of the two medians.",
+  "A ratio (**×**) above 1 means that d-engine is better. Ratios below 1, where d-engine loses, are bold. A ratio is taken within each repetition, so it can differ from the ratio of the two medians.",
   "In a chart, each group of bars has its own scale.",
 ];
 
 /** Answers what users ask. Throws a `RangeError` if the results lack a figure. */
 export function questionsOf(result: BenchResult): Question[] {
-  const questions = [
-    besideRedis,
-    messagesBesideRedis,
-    besideSqlite,
-    besideBullmq,
-    besidePlainjob,
-    besideDbos,
+  return [
+    besideQueues,
+    lateStarts,
+    besideWorkflows,
     onThreeMachines,
+    besideStores,
+    messagesBesideRedis,
     besideEtcd,
-  ];
-  return [...questions, asDataGrows, coldStart].map((question) => question(result));
+    asDataGrows,
+    coldStart,
+  ].flatMap((question) => question(result) ?? []);
 }
 
 /** Returns every figure that the page shows. */
@@ -57,16 +59,22 @@ export function userPage(result: BenchResult, questions: readonly Question[]): s
     ...quickWarning(result),
     paragraph(introduction),
     bullets(legend),
-    ...questions.flatMap((question) => [
-      `## ${question.heading}`,
-      paragraph(question.answer),
-      markdownTable(tableOf(question)),
-      `![${question.chart.title}](benchmarks/${question.name}.svg)`,
-      paragraph(question.method),
-    ]),
+    ...questions.flatMap(sectionOf),
     "## Where the figures come from",
     paragraph(origin(result, questions)),
   ].join("\n\n")}\n`;
+}
+
+function sectionOf(question: Question): string[] {
+  const { name, heading, answer, isByProduct, chart, method, settings = [] } = question;
+  return [
+    `## ${heading}`,
+    paragraph(answer),
+    markdownTable(isByProduct ? tableByProduct(question) : tableOf(question)),
+    ...(chart === undefined ? [] : [`![${chart.title}](benchmarks/${name}.svg)`]),
+    ...(method.length === 0 ? [] : [paragraph(method)]),
+    ...(settings.length === 0 ? [] : [bullets(settings)]),
+  ];
 }
 
 function origin(result: BenchResult, questions: readonly Question[]): string[] {
@@ -96,6 +104,17 @@ function tableOf({ corner, rows }: Question): Table {
       ...theirs.map((name) => readingCell(row.theirs[name])),
       ...ratios.map((name) => ratioCell(row.ratios[name])),
     ]),
+  };
+}
+
+function tableByProduct({ corner, rows }: Question): Table {
+  const products = new Set(rows.flatMap(({ ours, theirs }) => Object.keys({ ...ours, ...theirs })));
+  const cell = ({ ours, theirs, ratios }: Row, name: string) =>
+    readingCell(ours[name] ?? theirs[name]) +
+    (name in ratios ? ` (${ratioCell(ratios[name])})` : "");
+  return {
+    header: [corner, ...rows.map(({ label }) => label)],
+    rows: [...products].map((name) => [name, ...rows.map((row) => cell(row, name))]),
   };
 }
 

@@ -3,8 +3,16 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type EngineClient, SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
 import { answerRequests } from "../asked-process.js";
-import { peer } from "../peers/open-store.js";
-import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.js";
+import { peer } from "../peers/peer-packages.js";
+import { openWorkflowSteps } from "./open-workflow-steps.js";
+import {
+  RESULT_BYTES,
+  SLOTS,
+  STEPS_PER_JOB,
+  type StepRequest,
+  type StepRunner,
+  type StepTarget,
+} from "./step-requests.js";
 
 interface Dbos {
   setConfig(config: object): void;
@@ -13,13 +21,16 @@ interface Dbos {
   runStep(work: () => Promise<string>, options: { name: string }): Promise<string>;
 }
 
-const slots = 64;
 const result = "r".repeat(RESULT_BYTES);
-const work = async () => result;
+let stepsRun = 0;
+const work = async () => {
+  stepsRun += 1;
+  return result;
+};
 
 let client: EngineClient | undefined;
-let start: (() => () => Promise<unknown>) | undefined;
-let runJob: (() => Promise<unknown>) | undefined;
+let start: (() => StepRunner) | undefined;
+let runner: StepRunner | undefined;
 
 async function open(target: StepTarget): Promise<void> {
   if (target.kind === "dbos") {
@@ -30,7 +41,12 @@ async function open(target: StepTarget): Promise<void> {
     const workflow = DBOS.registerWorkflow(steps, { name: "steps" });
     DBOS.setConfig({ name: "bench", systemDatabaseUrl: target.url, logLevel: "error" });
     await DBOS.launch();
-    start = () => workflow;
+    start = () => ({ runJob: () => workflow() });
+    return;
+  }
+  if (target.kind === "openworkflow") {
+    const opened = await openWorkflowSteps(target.store, work);
+    start = () => opened;
     return;
   }
   client = (await SharedEngine.start(target.folder)).client();
@@ -41,32 +57,37 @@ async function open(target: StepTarget): Promise<void> {
       async (job) => {
         for (let n = 0; n < STEPS_PER_JOB; n++) await job.step(`step ${n}`, work);
       },
-      { concurrency: slots },
+      { concurrency: SLOTS },
     );
-    return async () => await jobs.result((await jobs.add(null)).id);
+    return { runJob: async () => await jobs.result((await jobs.add(null)).id) };
   };
 }
 
 async function load(callers: number, durationMs: number): Promise<number> {
-  runJob ??= start!();
   let jobs = 0;
+  stepsRun = 0;
   const startedMs = performance.now();
   const loop = async (): Promise<void> => {
-    for (; performance.now() - startedMs < durationMs; jobs++) await runJob!();
+    for (; performance.now() - startedMs < durationMs; jobs++) await runner!.runJob();
   };
   await Promise.all(Array.from({ length: callers }, loop));
+  if (stepsRun !== jobs * STEPS_PER_JOB) throw new Error(`${jobs} jobs ran ${stepsRun} steps`);
   return (jobs * STEPS_PER_JOB * 1000) / (performance.now() - startedMs);
 }
 
 async function sleep(count: number): Promise<void> {
   const jobs = queue(client!, "sleepers");
   await jobs.addMany(Array.from({ length: count }, () => ({ data: null })));
-  jobs.work((job) => job.sleep("a day", 86_400_000), { concurrency: slots });
+  jobs.work((job) => job.sleep("a day", 86_400_000), { concurrency: SLOTS });
   while ((await jobs.counts()).delayed < count) await delay(200);
 }
 
 answerRequests<StepRequest, number | undefined>(async (request) => {
-  if (request.kind === "load") return await load(request.callers, request.durationMs);
+  if (request.kind === "load") {
+    runner ??= start!();
+    const measure = () => load(request.callers, request.durationMs);
+    return await (runner.around?.(measure) ?? measure());
+  }
   if (request.kind === "revision") return (await client!.range("any")).revision;
   await (request.kind === "open" ? open(request.target) : sleep(request.jobs));
   return undefined;

@@ -1,9 +1,20 @@
+import type { OpenWorkflowStore } from "../peers/openworkflow.js";
+
+export const SLOTS = 64;
 export const STEPS_PER_JOB = 10;
 export const RESULT_BYTES = 256;
 
 export type StepTarget =
   | { readonly kind: "d-engine"; readonly folder: string }
-  | { readonly kind: "dbos"; readonly url: string };
+  | { readonly kind: "dbos"; readonly url: string }
+  | { readonly kind: "openworkflow"; readonly store: OpenWorkflowStore };
+
+export interface StepRunner {
+  /** Starts a job, and waits until its end is stored. */
+  runJob(): Promise<unknown>;
+  /** Wraps each load, for a product whose worker must not run between loads. */
+  around?(load: () => Promise<number>): Promise<number>;
+}
 
 export type StepRequest =
   | { readonly kind: "open"; readonly target: StepTarget }

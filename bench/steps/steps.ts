@@ -1,23 +1,22 @@
-import { chmodSync } from "node:fs";
+import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { AskedProcess } from "../asked-process.js";
-import { type JobsResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { counted, medianRatio, summary } from "../jobs/job-rows.js";
 import { cpuMicros } from "../machine/cpu-time.js";
-import { disturbances, MachineWatch, processorCount } from "../machine/machine-watch.js";
+import { MachineWatch } from "../machine/machine-watch.js";
+import { finishTable, openSavedRun } from "../own-table.js";
+import { peerVersion } from "../peers/peer-packages.js";
 import { startPostgres } from "../peers/postgres-server.js";
-import { printTable } from "../report/print.js";
-import { whole } from "../report/text.js";
+import { times, whole } from "../report/text.js";
 import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
 import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.js";
 
-export const STEPS_HELP = `steps     measures jobs with steps next to DBOS on the Postgres of this machine, and what sleeping jobs cost.
-          It needs npm install --prefix bench/peers, takes --repetitions, --seconds and --dir, and:
-  --json FILE          add the table to the results of a run in FILE
+export const STEPS_HELP = `steps     measures jobs with steps next to DBOS and OpenWorkflow, and what sleeping jobs cost. It needs
+          Postgres and npm install --prefix bench/peers. It takes --repetitions, --seconds, --dir, --json, and:
   --sleepers N         sleeping jobs (default 100000)`;
 
 const callerCounts = [1, 8, 64];
@@ -32,31 +31,19 @@ type Settings = ReturnType<typeof parseSteps>;
 /** Measures steps and prints the table. */
 export async function steps(args: readonly string[]): Promise<number> {
   const settings = parseSteps(args);
-  const { json } = settings;
-  const run = json === undefined ? undefined : readBenchResult(json);
+  const saved = openSavedRun(settings.json, false);
   using workspace = createWorkspace(settings.dir);
   // Postgres may run as another user.
   chmodSync(workspace.path, 0o755);
   const machine = new MachineWatch();
-  const { rows, version } = await measureRates(workspace.path, settings);
-  const disturbed = disturbances(machine.end(), processorCount());
-  const method =
-    `Each caller starts a job of ${STEPS_PER_JOB} steps, which return ${RESULT_BYTES} bytes, and waits for its result. ` +
-    `DBOS runs the workflow directly, without its queue, on Postgres ${version} with the default settings, which sync each commit.`;
-  const result: JobsResult = {
-    title: "Steps of jobs",
-    table: {
-      header: ["Steps per second", "Host", "Guest", "DBOS", "Guest ÷ DBOS", "Target"],
-      rows,
-    },
-    notes: [method, await measureSleep(workspace.path, settings)],
-    disturbances: disturbed,
-    losses: [],
-  };
-  printTable(result.table);
-  for (const note of result.notes) console.log(note);
-  for (const reason of disturbed) console.log(`Disturbed: ${reason}.`);
-  if (json !== undefined && run !== undefined) writeBenchResult(json, { ...run, steps: result });
+  const { table, version } = await measureRates(workspace.path, settings);
+  const notes = [
+    `Each caller starts a job of ${STEPS_PER_JOB} steps, which return ${RESULT_BYTES} bytes, and waits for its result. A ratio is the guest's rate divided by that of its column.`,
+    `DBOS ${peerVersion("@dbos-inc/dbos-sdk")} ran the workflow without its queue, on Postgres ${version} with the default settings, which sync each commit.`,
+    `OpenWorkflow ${peerVersion("openworkflow")} ran on the same Postgres, and on SQLite in the caller's process. Both sync each commit. A new run waits for the worker's next poll, but we did not wait for the slower poll of \`result()\`.`,
+    await measureSleep(workspace.path, settings),
+  ];
+  finishTable("steps", { title: "Steps of jobs", table, notes, machine }, { saved });
   return 0;
 }
 
@@ -81,25 +68,37 @@ async function measureRates(folder: string, { repetitions, durationMs }: Setting
   await using processes = new Processes();
   const shared = { kind: "d-engine", folder: join(folder, "guest") } as const;
   await processes.open("host of the guest", shared);
-  const subjects = [
-    await processes.open("host", { kind: "d-engine", folder: join(folder, "host") }),
-    await processes.open("guest", shared),
-    await processes.open("DBOS", { kind: "dbos", url: postgres.url }),
-  ];
+  const sqlite = { kind: "sqlite", folder: mkdtempSync(join(folder, "sqlite-")) } as const;
+  const targets: Record<string, StepTarget> = {
+    Host: { kind: "d-engine", folder: join(folder, "host") },
+    Guest: shared,
+    DBOS: { kind: "dbos", url: postgres.url },
+    "OpenWorkflow on Postgres": {
+      kind: "openworkflow",
+      store: { kind: "postgres", url: postgres.defaultUrl },
+    },
+    "OpenWorkflow on SQLite": { kind: "openworkflow", store: sqlite },
+  };
+  const subjects: StepProcess[] = [];
+  for (const [name, target] of Object.entries(targets))
+    subjects.push(await processes.open(name, target));
   for (const subject of subjects)
     await subject.ask({ kind: "load", callers: 64, durationMs: periods.warmUp * durationMs });
   const rows: string[][] = [];
   for (const callers of callerCounts) {
-    const rates = subjects.map((): number[] => []);
+    const rates = new Map(subjects.map(({ name }) => [name, [] as number[]]));
     for (let turn = 0; turn < repetitions; turn++) {
-      for (const at of turn % 2 === 0 ? [0, 1, 2] : [2, 1, 0])
-        rates[at]!.push((await subjects[at]!.ask({ kind: "load", callers, durationMs }))!);
+      for (const subject of turn % 2 === 0 ? subjects : subjects.toReversed())
+        rates.get(subject.name)!.push((await subject.ask({ kind: "load", callers, durationMs }))!);
     }
-    const figures = rates.map((one) => summary(one, whole));
-    const ratio = medianRatio(rates[1]!, rates[2]!).toFixed(1);
-    rows.push([`${callers} caller${callers === 1 ? "" : "s"}`, ...figures, ratio, "2"]);
+    const cells = [...rates].map(([name, own]) => {
+      const ratio = ` (${times(medianRatio(rates.get("Guest")!, own))}×)`;
+      return summary(own, whole) + (targets[name]!.kind === "d-engine" ? "" : ratio);
+    });
+    rows.push([`${callers} caller${callers === 1 ? "" : "s"}`, ...cells, "2× DBOS"]);
   }
-  return { rows, version: postgres.version };
+  const header = ["Steps per second", ...Object.keys(targets), "Target"];
+  return { table: { header, rows }, version: postgres.version };
 }
 
 /** Compares an engine whose jobs all sleep with one whose worker has no jobs. */

@@ -1,6 +1,6 @@
 import type { BenchResult } from "../../bench-result.js";
 import { noted, readCell, rowsOf, tableOf } from "../readings.js";
-import { figure, panelOf, type Question, type Row } from "./question.js";
+import { figure, type Question, type Row } from "./question.js";
 
 const peers = ["BullMQ", "BullMQ with WAITAOF", "DBOS"];
 
@@ -25,10 +25,6 @@ export function onThreeMachines(result: BenchResult): Question {
     ],
     corner: "Jobs per second",
     rows,
-    chart: {
-      title: "Jobs per second with three copies of the data (longer is better)",
-      panels: rows.map(panelOf),
-    },
     method: [
       `Each of three processes runs a worker and ${noted(table, /(\d+) producers/)} callers that add jobs.`,
       "All share one machine, so the figures include no network delay.",

@@ -12,72 +12,45 @@ import {
   type Row,
 } from "./question.js";
 
-type Peer = "Valkey" | "SQLite";
+const [toValkey, toSqlite] = ["Guest vs. Valkey", "Host vs. SQLite"];
 
-export function besideRedis(result: BenchResult): Question {
-  const rows = rowsBeside(result, "Valkey", /./);
-  const version = noted(scenarioOf(result, "one-machine"), /Valkey ([\d.]+)/);
+/** Compares like with like: a guest calls a server, and the host has the store in its process. */
+export function besideStores(result: BenchResult): Question {
+  const scenario = scenarioOf(result, "one-machine");
+  const rows = loadsOf(scenario, /./, "perSecond").map((load): Row => {
+    const hasSqlite = !load.what.startsWith("redlock");
+    return {
+      label: labelOf(load.what.replace("withLock", "lock").replace("one lock", "contended lock")),
+      ours: { Host: read(load, "host"), Guest: read(load, "guest") },
+      theirs: { Valkey: read(load, "Valkey"), ...(hasSqlite && { SQLite: read(load, "SQLite") }) },
+      ratios: {
+        [toValkey]: advantage(load, "guest", "Valkey"),
+        ...(hasSqlite && { [toSqlite]: advantage(load, "host", "SQLite") }),
+      },
+    };
+  });
+  const [lone, many] = [lastRow(rows, /^Put, 1 caller$/), lastRow(rows, /^Put/)];
   return {
-    ...shared(rows, "Valkey"),
-    name: "redis",
-    heading: "How fast is d-engine compared with Redis?",
-    answer: [manyPuts(rows, "Valkey"), ...losses(rows, "Valkey")],
+    name: "keys",
+    heading: "How fast are keys and locks compared with Redis and SQLite?",
+    answer: [
+      `With ${callersOf(many)}, the host makes ${figure(many.ours.Host)} puts per second, a guest ${figure(many.ours.Guest)}, and Valkey ${figure(many.theirs.Valkey)}.`,
+      `A guest ${lossesIn(rows, toValkey, "Valkey")}.`,
+      `For a single caller's puts, the host is ${comparedTo("SQLite", lone.ratios[toSqlite]!)}: ${figure(lone.ours.Host)} per second against ${figure(lone.theirs.SQLite)}.`,
+    ],
+    corner: "Operations per second",
+    rows,
+    chart: {
+      title: "Operations per second (longer is better)",
+      panels: rows.filter(({ label }) => /^(?:Get|Put|Lock),/.test(label)).map(panelOf),
+    },
     method: [
-      `Valkey ${version} ran with \`appendfsync always\` and was called through ioredis and redlock.`,
       "The Lock rows acquire and release a lock with `withLock`, which does not wait for the disk when it releases.",
       "The Redlock rows use our [redlock adapter](adapters.md), and in the last row all callers want the same lock.",
     ],
-  };
-}
-
-export function besideSqlite(result: BenchResult): Question {
-  const rows = rowsBeside(result, "SQLite", /^(?!redlock)/);
-  const lone = lastRow(rows, /^Put, 1 caller$/);
-  const loneSpeed = comparedTo("SQLite", lone.ratios["Host vs. SQLite"]!);
-  return {
-    ...shared(rows, "SQLite"),
-    name: "sqlite",
-    heading: "How fast is d-engine compared with SQLite?",
-    answer: [
-      `For a single caller's puts, the host is ${loneSpeed}: ${figure(lone.ours.Host)} per second against ${figure(lone.theirs.SQLite)}.`,
-      manyPuts(rows, "SQLite"),
-      losses(rows, "SQLite")[1],
-    ],
-    method: [
-      "SQLite ran in the caller's process through better-sqlite3, in WAL mode with `synchronous = FULL`.",
-      "SQLite commits each put separately, while d-engine syncs concurrent puts together.",
-      "A lock in SQLite is an inserted row, and is never contended, because the calls are synchronous.",
+    settings: [
+      `Valkey ${noted(scenario, /Valkey ([\d.]+)/)} ran with \`appendfsync always\` and was called through ioredis and redlock.`,
+      "SQLite ran in the caller's process through better-sqlite3, in WAL mode with `synchronous = FULL`. It commits each put separately, while d-engine syncs concurrent puts together. Its lock is an inserted row, and is never contended, because the calls are synchronous.",
     ],
   };
-}
-
-function rowsBeside(result: BenchResult, peer: Peer, pattern: RegExp): Row[] {
-  return loadsOf(scenarioOf(result, "one-machine"), pattern, "perSecond").map((load) => ({
-    label: labelOf(load.what.replace("withLock", "lock").replace("one lock", "contended lock")),
-    ours: { Host: read(load, "host"), Guest: read(load, "guest") },
-    theirs: { [peer]: read(load, peer) },
-    ratios: {
-      [`Host vs. ${peer}`]: advantage(load, "host", peer),
-      [`Guest vs. ${peer}`]: advantage(load, "guest", peer),
-    },
-  }));
-}
-
-function shared(rows: readonly Row[], peer: Peer): Pick<Question, "corner" | "rows" | "chart"> {
-  const title = `Operations per second, d-engine and ${peer} (longer is better)`;
-  const charted = rows.filter(({ label }) => /^(?:Get|Put|Lock),/.test(label));
-  return { corner: "Operations per second", rows, chart: { title, panels: charted.map(panelOf) } };
-}
-
-function manyPuts(rows: readonly Row[], peer: Peer): string {
-  const row = lastRow(rows, /^Put/);
-  const { ours, theirs } = row;
-  return `With ${callersOf(row)}, the host makes ${figure(ours.Host)} puts per second, a guest ${figure(ours.Guest)}, and ${peer} ${figure(theirs[peer])}.`;
-}
-
-function losses(rows: readonly Row[], peer: Peer): [string, string] {
-  return [
-    `The host ${lossesIn(rows, `Host vs. ${peer}`, peer)}.`,
-    `A guest ${lossesIn(rows, `Guest vs. ${peer}`, peer)}.`,
-  ];
 }

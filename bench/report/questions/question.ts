@@ -1,18 +1,24 @@
+import type { JobsResult } from "../../bench-result.js";
 import type { Panel } from "../bar-chart.js";
-import type { Reading } from "../readings.js";
+import { NOT_MEASURED, type Reading, readCell } from "../readings.js";
 import { percent } from "../text.js";
 
 /** One section of the page for users. */
 export interface Question {
-  /** The chart's file name, without the extension. */
+  /** Identifies the section, and names its chart's file. */
   readonly name: string;
   readonly heading: string;
   readonly answer: readonly string[];
   /** The title of the table's first column. */
   readonly corner: string;
   readonly rows: readonly Row[];
-  readonly chart: { readonly title: string; readonly panels: readonly Panel[] };
+  /** Gives each product a row and each test a column. A product's ratio has the product's name. */
+  readonly isByProduct?: true;
+  /** Left out if the table is small enough to take in at once. */
+  readonly chart?: { readonly title: string; readonly panels: readonly Panel[] };
   readonly method: readonly string[];
+  /** The settings and the durability of each peer. */
+  readonly settings?: readonly string[];
 }
 
 /** One test. The keys of `ours`, `theirs` and `ratios` become the table's columns. */
@@ -22,6 +28,30 @@ export interface Row {
   readonly theirs: Readonly<Record<string, Reading>>;
   /** A ratio above 1 means that d-engine is better. */
   readonly ratios: Readonly<Record<string, number>>;
+}
+
+/** Reads a row for `isByProduct`. `names` maps columns to products. Those without a figure are left out. */
+export function productRow(
+  source: JobsResult,
+  row: number,
+  label: string,
+  names: Record<"ours" | "theirs", Readonly<Record<string, string>>>,
+): Row {
+  const { header, rows } = source.table;
+  const [ours, theirs] = [names.ours, names.theirs].map((columns) =>
+    Object.entries(columns)
+      .filter(([column]) => (rows[row]![header.indexOf(column)] ?? NOT_MEASURED) !== NOT_MEASURED)
+      .map(([column, name]) => [name, readCell(source, row, column)] as const),
+  );
+  const ratios = [...ours!, ...theirs!].flatMap(([name, { ratio }]) =>
+    ratio === undefined ? [] : [[name, ratio]],
+  );
+  return {
+    label,
+    ours: Object.fromEntries(ours!),
+    theirs: Object.fromEntries(theirs!),
+    ratios: Object.fromEntries(ratios),
+  };
 }
 
 /** Formats a reading with two significant digits, because the repetitions agree on no more. */

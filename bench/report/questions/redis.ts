@@ -1,6 +1,6 @@
 import type { BenchResult } from "../../bench-result.js";
 import { noted, readCell, rowsOf, tableOf } from "../readings.js";
-import { figure, panelOf, type Question, type Row } from "./question.js";
+import { figure, type Question, type Row } from "./question.js";
 
 export function messagesBesideRedis(result: BenchResult): Question {
   const table = tableOf(result, "redis");
@@ -23,7 +23,6 @@ export function messagesBesideRedis(result: BenchResult): Question {
     ],
     corner: "Test",
     rows,
-    chart: { title: "Rates (longer is better)", panels: rows.slice(1).map(panelOf) },
     method: [
       "The host or a guest publishes, and the subscribers are in another guest.",
       `Values have ${noted(table, /Values have (\d+) bytes/)} bytes.`,
