@@ -29,10 +29,10 @@ export function openOwnQueue(
     work: (handler, { slots, ...lease }) =>
       jobs.work(
         (job) => {
-          const { data } = job;
+          const { data, schedule } = job;
           if (load === "records")
             job.onComplete((tx) => tx.put(RECORD_PREFIX + data.number, data.text));
-          return handler(data);
+          return handler(schedule === undefined ? data : { ...data, dueMs: schedule.at.getTime() });
         },
         { concurrency: slots, ...lease, onError },
       ),
@@ -42,13 +42,11 @@ export function openOwnQueue(
     },
     takeRecords: () => client.deleteRange({ prefix: RECORD_PREFIX }),
     async schedule(payloads) {
-      const { schedule } = loadBuild("d-engine/coordination", checkout);
-      const all = payloads.map((data) =>
-        schedule(client, `${data.number}`, SCHEDULE_CRON, ({ at }) =>
-          jobs.add({ ...data, dueMs: at.getTime() }),
-        ),
+      await Promise.all(
+        payloads.map((data) => jobs.schedule(`s${data.number}`, SCHEDULE_CRON, data)),
       );
-      return { close: async () => void (await Promise.all(all.map((one) => one.close()))) };
+      const remove = ({ number }: Payload) => jobs.removeSchedule(`s${number}`);
+      return { close: async () => void (await Promise.all(payloads.map(remove))) };
     },
     configure: (config) => jobs.configure(config),
   };
