@@ -2,14 +2,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import type { EngineClient } from "@d-engine/client";
-import {
-  breakLock,
-  channel,
-  runAsLeader,
-  type Schedule,
-  schedule,
-  withLock,
-} from "@d-engine/coordination";
+import { inCleanContext } from "@d-engine/client/internal";
+import { channel, runAsLeader, type Schedule, schedule, withLock } from "@d-engine/coordination";
 import { CopyGroup, listen } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { Queue, Worker } from "bullmq";
@@ -37,22 +31,9 @@ const starts: Record<string, (client: EngineClient, callback: () => void) => unk
     schedule(Promise.resolve(client), "a", everySecond, callback),
   "a schedule's onError": (client, onError) =>
     schedule(client, "a", everySecond, fail, { onError }),
-  "a job's handler": (client, callback) => {
-    queue(client, "a").work(callback);
-    return queue(client, "a").add(null);
-  },
-  "the handler of a batch": (client, callback) => {
-    queue(client, "a").workInBatches(callback, { size: 1 });
-    return queue(client, "a").add(null);
-  },
-  "a leader's work": (client, callback) => runAsLeader(client, "a", callback),
-  "a leader's onLost": (client, onLost) => {
-    let terms = 0;
-    const lose = async (signal: AbortSignal) => {
-      await breakLock(client, "a", { kind: "election" });
-      await expect.poll(() => signal.aborted).toBe(true);
-    };
-    return runAsLeader(client, "a", ({ signal }) => terms++ || lose(signal), { onLost });
+  "a job's handler in runInBackground": async (client, callback) => {
+    await new CopyGroup().collect(() => queue(client, "a").work(callback));
+    await queue(client, "a").add(null);
   },
   "the channel listener of an adapter": async (client, callback) => {
     await listen(client, "a", {}, callback);
@@ -79,33 +60,37 @@ it.each(Object.entries(starts))("%s does not see the request that started it", a
   expect(seen[0]).toBeUndefined();
 });
 
-/** Starts two leaders: one during the request that loads d-engine, and one outside of any request. */
-function usersOfLeaders(...flags: string[]): string {
+it("a worker and a leader keep the context that the program gives them", async () => {
+  const client = (await started()).client();
+  const jobs = queue(client, "a");
+  request.run("ann", () => jobs.work(() => request.getStore()));
+  expect(await jobs.result((await jobs.add(null)).id)).toBe("ann");
+  const lead = () => runAsLeader(client, "a", () => request.getStore());
+  expect(await request.run("bob", lead)).toBe("bob");
+});
+
+/** Starts background work twice: during the request that loads d-engine, and outside of any request. */
+function usersOfBackground(...flags: string[]): string {
   const program = `
     const request = new (require("node:async_hooks").AsyncLocalStorage)();
-    let engine;
-    async function lead() {
-      engine ??= await require("./lib/index.cjs").EmbeddedEngine.startInMemory();
-      const { runAsLeader } = require("./lib/coordination.cjs");
-      console.log(await runAsLeader(engine.client(), "a", () => request.getStore()));
-    }
-    request.run("ann", lead).then(lead).then(() => engine.close());`;
+    const start = () => require("./lib/framework.cjs").runInBackground("a", () => console.log(request.getStore()));
+    request.run("ann", start).then(start);`;
   const options = { cwd: join(import.meta.dirname, "../../.."), encoding: "utf8" } as const;
   return execFileSync(process.execPath, [...flags, "-e", program], options);
 }
 
 it("has a clean context even if d-engine is loaded during a request", () => {
-  expect(usersOfLeaders()).toBe("undefined\nundefined\n");
+  expect(usersOfBackground()).toBe("undefined\nundefined\n");
 });
 
 it("keeps each caller's own context in a runtime that cannot clear it", () => {
-  expect(usersOfLeaders("--no-async-context-frame")).toBe("ann\nundefined\n");
+  expect(usersOfBackground("--no-async-context-frame")).toBe("ann\nundefined\n");
 });
 
 describe("a clean context keeps", () => {
   it("the virtual time of a simulation", async () => {
-    await simulate({ seed: 1, nodes: 1, virtualGlobals: true }, async (cluster) => {
-      const year = await runAsLeader(cluster.client(), "a", () => new Date().getUTCFullYear());
+    await simulate({ seed: 1, nodes: 1, virtualGlobals: true }, async () => {
+      const year = inCleanContext(() => new Date().getUTCFullYear());
       expect(year).toBe(2023);
     });
   });
@@ -124,10 +109,9 @@ describe("a clean context keeps", () => {
   it("the lock under which a job must not pause", async () => {
     const client = (await started()).client();
     const jobs = queue(client, "a");
-    jobs.work(
-      (job) => withLock(client, "b", () => runAsLeader(client, "c", () => job.sleep("d", 60_000))),
-      { onError: () => undefined },
-    );
+    jobs.work((job) => withLock(client, "b", () => inCleanContext(() => job.sleep("d", 60_000))), {
+      onError: () => undefined,
+    });
     const { id } = await jobs.add(null, { attempts: 1 });
     await expect(jobs.result(id, { timeoutMs: 5_000 })).rejects.toThrow("a lock");
   });

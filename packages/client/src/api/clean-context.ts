@@ -1,6 +1,6 @@
 /*
  * Timers and promises keep the async context in which they were made. A framework may load the module that
- * starts a worker during its first request, so every job would see that request's user and trace.
+ * starts a schedule during its first request, so every run would see that request's user and trace.
  */
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 

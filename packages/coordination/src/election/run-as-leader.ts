@@ -1,7 +1,6 @@
 import {
   AbstractKvClient,
   declareCall,
-  inCleanContext,
   isBoolean,
   isFunction,
   isOptions,
@@ -64,8 +63,6 @@ const checkRunAsLeader = declareCall("runAsLeader", {
  *   The call resolves to the result of `work`. It resolves to `undefined` if this process was only
  *   waiting, or if `work` rejected because of the abort.
  *
- * `work` sees neither the trace nor the `AsyncLocalStorage` values of the caller.
- *
  * @example
  * await runAsLeader(client, "reports", async ({ signal, token }) => {
  *   while (!signal.aborted) await writeNextReport({ signal, fencingToken: token });
@@ -115,9 +112,7 @@ export async function runAsLeader<T>(
         if (tenure.kind === "ended") return tenure.result;
         if (stopReason !== undefined) throw stopReason;
         const { token, signal } = leadership;
-        inCleanContext(() =>
-          onLost?.({ name, token, reason: signal.reason, failure: tenure.failure }),
-        );
+        onLost?.({ name, token, reason: signal.reason, failure: tenure.failure });
       }
     });
   } catch (error) {
@@ -148,7 +143,7 @@ async function lead<T>(
 ): Promise<Tenure<T>> {
   let failure: unknown;
   try {
-    const result = await inCleanContext(() => work(leadership));
+    const result = await work(leadership);
     if (!isLost(leadership)) return { kind: "ended", result };
   } catch (error) {
     if (!isLost(leadership)) throw error;

@@ -1,5 +1,5 @@
 import type { CallOptions, EngineClient } from "@d-engine/client";
-import { inCleanContext, traced } from "@d-engine/client/internal";
+import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
 import { checkIn, inTurn, runningOn, withClient } from "@d-engine/coordination/internal";
 import { readHistory } from "../history/read-history.js";
@@ -293,7 +293,7 @@ export class Queue<Data = unknown, Result = unknown> {
       typeof handler === "function"
         ? inlineHandlers(handler, options?.concurrency ?? 1)
         : new IsolatedHandlers<Data>(handler, options);
-    return this.#startWorker({
+    return new QueueWorker(this.#store, {
       options: { ...options },
       handlers,
       given: typeof handler === "function" ? handler : String(handler),
@@ -314,7 +314,7 @@ export class Queue<Data = unknown, Result = unknown> {
   workInBatches(handler: BatchHandler<Data, Result>, options: BatchOptions<Data>): Worker {
     checkWorkInBatches({ handler, options, size: options?.size });
     const handlers = new Batches(this.#store.clock, handler, options);
-    return this.#startWorker({
+    return new QueueWorker(this.#store, {
       options: { ...options },
       handlers,
       given: handler,
@@ -682,10 +682,6 @@ export class Queue<Data = unknown, Result = unknown> {
   async configure(settings: QueueSettings): Promise<void> {
     checkConfigure(settings);
     await this.#configure(settings);
-  }
-
-  #startWorker(setup: ConstructorParameters<typeof QueueWorker<Data>>[1]): Worker {
-    return inCleanContext(() => new QueueWorker(this.#store, setup));
   }
 
   #add(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
