@@ -1,4 +1,5 @@
 import { sortable } from "../core/sortable.js";
+import { deadlineAfterRetry } from "./deadlines.js";
 import type { ChildResult, OpenChild } from "./family.js";
 import type { JobChanges } from "./job-changes.js";
 import { changed, EXTENDED, type JobRecord, type StoredJob } from "./job-record.js";
@@ -131,7 +132,8 @@ async function retryChild({ ofParent, ofChildren }: Family, child: PreparedJob):
     ofChildren.reschedule(job, changed(job.record, { ...resumedUndoing(job.record), parent }));
   } else if (job === undefined || job.record.state === "failed") {
     const { brood: familyId, failedStep } = open ?? retained ?? {};
-    const record = job?.record ?? changed(child.record, { brood: familyId, failedStep });
+    const deadline = deadlineAfterRetry(ofChildren, child.record);
+    const record = job?.record ?? changed(child.record, { brood: familyId, failedStep, deadline });
     if (job === undefined) draft.require({ key: ofChildren.store.keys.job(id), exists: false });
     const rewind = await planRewind(ofChildren, { id, record });
     // The child has undone its work, so its failure stands until it is retried from a step.

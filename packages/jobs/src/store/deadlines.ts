@@ -24,6 +24,11 @@ export function forgetDeadline({ store, draft }: QueueChange, id: string, record
   if (time !== undefined) draft.delete(dueKey(store.keys, "deadline", { time, name: id }));
 }
 
+/** Returns the deadline that a job has after a retry. One that has passed would fail it again at once. */
+export function deadlineAfterRetry({ store }: QueueChange, record: JobRecord): number | undefined {
+  return (record.deadline ?? 0) > store.now() ? record.deadline : undefined;
+}
+
 /** @throws EngineError `VERSION_MISMATCH` if the queue has workers, and all would ignore a deadline */
 export async function checkDeadlineSupport({ store }: QueueChange): Promise<void> {
   const { entries } = await store.read({ prefix: store.keys.workers });

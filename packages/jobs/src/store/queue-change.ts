@@ -7,7 +7,7 @@ import { newOrder, sortable } from "../core/sortable.js";
 import { failuresInARow, freshAttempts } from "./attempts.js";
 import { isBackingOff } from "./backoff.js";
 import { checkRecord } from "./check-record.js";
-import { forgetDeadline, watchDeadline } from "./deadlines.js";
+import { deadlineAfterRetry, forgetDeadline, watchDeadline } from "./deadlines.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
 import { withFailure } from "./failure-log.js";
 import { markOrphans } from "./family.js";
@@ -261,8 +261,7 @@ export class QueueChange {
 
   /** Gives a failed job a new set of attempts, and drops a deadline that has passed. `fields` may delay it. */
   revive(job: StoredJob, fields?: Partial<JobRecord>): void {
-    const { deadline: old = 0 } = job.record;
-    const deadline = old > this.store.now() ? old : undefined;
+    const deadline = deadlineAfterRetry(this, job.record);
     const fresh = { ...freshAttempts(job.record), finishedAt: undefined, deadline, ...fields };
     const record = changed(job.record, fresh);
     this.reschedule(job, record);

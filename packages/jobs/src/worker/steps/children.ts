@@ -154,9 +154,10 @@ function prepare(
   const jobs = indexes.map((index) => {
     if (given.jobs[index] === undefined)
       throw refused(`${what}: jobs[${index}] has yet to run, but the list no longer has it`);
-    const { data, delayMs, runAt, priority, group, attempts, backoff, timeoutMs } =
+    const { data, delayMs, runAt, priority, group, attempts, backoff, timeoutMs, deadline } =
       given.jobs[index]!;
-    const options = { delayMs, runAt, priority, group, attempts, backoff, timeoutMs } as JobOptions;
+    const times = { delayMs, runAt, timeoutMs, deadline };
+    const options = Object.assign(times, { priority, group, attempts, backoff }) as JobOptions;
     const where = given.returns === "one" ? what : `${what}: jobs[${index}]`;
     if (queue === port.queue && group !== undefined && group === port.attempt.group)
       throw refused(`${where}: it would wait for its parent, which is in the same group`);
