@@ -120,6 +120,21 @@ describe("a stored schedule", () => {
   );
 
   it(
+    "is paused if its worker cannot use it, and holds up no other",
+    withWarnings(async (bed, warnings) => {
+      const from = await pastMinute(bed);
+      for (const id of ["a", "b"]) await bed.jobs.schedule(id, everyMinute, null);
+      const key = "_coordination/jobs/q/schedule/a";
+      await bed.client.put(key, (await bed.client.getString(key))!.replace("UTC", "Mars/Tharsis"));
+      const seen = minutes(bed, from);
+      await bed.cluster.advance(minuteMs);
+      expect(seen).toEqual([1]);
+      expect((await bed.jobs.getSchedule("a"))!.isPaused).toBe(true);
+      expect(warnings).toEqual([expect.stringMatching(/"a" cannot be used.*Mars/)]);
+    }),
+  );
+
+  it(
     "waits for room in a full queue",
     withQueue(async (bed) => {
       const from = await pastMinute(bed);

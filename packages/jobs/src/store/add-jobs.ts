@@ -31,10 +31,12 @@ export async function readRoom(change: QueueChange): Promise<number> {
 /** @throws EngineError `RATE_LIMITED` unless the queue has room for `count` more jobs */
 export async function checkRoom(change: QueueChange, count: number): Promise<void> {
   const room = await readRoom(change);
-  if (count === 0 || count <= room) return;
-  const { store, known } = change;
+  if (count > Math.max(0, room)) throw queueFull(change, room, count);
+}
+
+export function queueFull({ store, known }: QueueChange, room: number, count: number): EngineError {
   const { jobsMax } = known.config;
-  throw new EngineError(
+  return new EngineError(
     "RATE_LIMITED",
     `queue ${JSON.stringify(store.name)} has ${jobsMax - room} unfinished jobs, and ${count} more would ` +
       `exceed jobsMax = ${jobsMax}; add workers, retry later, or raise it with configure()`,

@@ -45,6 +45,12 @@ export interface ScheduleRecord extends SchedulePlan {
   readonly missedAt?: number | undefined;
 }
 
+export interface StoredSchedule {
+  readonly record: ScheduleRecord;
+  /** `undefined` if someone has deleted the key. */
+  readonly data: Uint8Array | undefined;
+}
+
 const graceMsDefault = 60_000;
 
 /**
@@ -179,7 +185,7 @@ async function readWhole(
   options: SchedulesOptions | undefined,
 ): Promise<JobSchedule[]> {
   return (await readSchedules(store, ids, options)).flatMap((stored, at) =>
-    stored === undefined ? [] : infoOf(ids[at]!, stored.record, parse(stored.data)),
+    stored === undefined ? [] : infoOf(ids[at]!, stored.record, parse(dataOf(ids[at]!, stored))),
   );
 }
 
@@ -188,17 +194,20 @@ export async function readSchedules(
   store: QueueChange["store"],
   ids: readonly string[],
   options?: SchedulesOptions,
-): Promise<({ record: ScheduleRecord; data: Uint8Array } | undefined)[]> {
+): Promise<(StoredSchedule | undefined)[]> {
   if (ids.length === 0) return [];
   const keys = ids.flatMap((id) => [store.keys.schedule(id), store.keys.template(id)]);
   const values = await store.values(keys, options);
-  return ids.map((id, at) => {
+  return ids.map((_, at) => {
     const [record, data] = [values[2 * at], values[2 * at + 1]];
-    if (record === undefined || data !== undefined)
-      return record && { record: parse<ScheduleRecord>(record), data: data! };
-    const message = `the data of schedule ${JSON.stringify(id)} is missing; store the schedule again, or remove it`;
-    throw new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });
+    return record && { record: parse<ScheduleRecord>(record), data };
   });
+}
+
+export function dataOf(id: string, { data }: StoredSchedule): Uint8Array {
+  if (data !== undefined) return data;
+  const message = `the data of schedule ${JSON.stringify(id)} is missing; store the schedule again, or remove it`;
+  throw new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });
 }
 
 function infoOf(id: string, record: ScheduleRecord, data: unknown): JobSchedule {

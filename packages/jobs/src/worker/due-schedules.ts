@@ -1,33 +1,43 @@
-import { isFull } from "@d-engine/client/internal";
-import { checkRoom, readRoom } from "../store/add-jobs.js";
+import { queueFull, readRoom } from "../store/add-jobs.js";
 import { countWithin } from "../store/bulk.js";
+import { dueKey } from "../store/due-keys.js";
 import { changed, type Entry, parse, textOf } from "../store/job-record.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { scheduleTimes } from "../store/schedule-times.js";
-import { readSchedules, type ScheduleRecord, writeSchedule } from "../store/schedules.js";
+import {
+  dataOf,
+  readSchedules,
+  type ScheduleRecord,
+  type StoredSchedule,
+  writeSchedule,
+} from "../store/schedules.js";
 import type { DueIndex, DueRound } from "./due-chore.js";
 import { dueIndex } from "./due-indexes.js";
+import { ifFull } from "./reserve-policy.js";
 
-/** A schedule that has skipped times, and the latest of them. */
-export interface Missed {
-  readonly id: string;
-  readonly at: number;
+/** What the worker reports after a round. */
+export interface ScheduleTrouble {
+  /** The schedules that have skipped times, and the latest of those. */
+  readonly missed: { readonly id: string; readonly at: number }[];
+  /** The schedules that were paused because this worker cannot use them. */
+  readonly paused: { readonly id: string; readonly error: unknown }[];
 }
 
 /** The most data that one transaction copies into jobs. */
 const dataBytesMax = 1_048_576;
 
 /** Adds the jobs of the schedules that are due (rule: schedule-once). */
-export function dueSchedules(store: QueueStore, onMissed: (missed: Missed[]) => void): DueIndex {
+export function dueSchedules(
+  store: QueueStore,
+  onTrouble: (trouble: ScheduleTrouble) => void,
+): DueIndex {
   return dueIndex(store, "schedule", async (round) => {
     const add = (countMax: number) =>
       round.commit("change", (change) => addDueJobs(change, round, countMax));
     // Removing completed jobs may make room for one job at least.
-    const missed = await add(Number.POSITIVE_INFINITY).catch((error: unknown) =>
-      isFull(error) ? add(1) : Promise.reject(error),
-    );
-    if (missed?.length) onMissed(missed);
+    const trouble = await add(Number.POSITIVE_INFINITY).catch(ifFull(() => add(1)));
+    if (trouble !== undefined) onTrouble(trouble);
   });
 }
 
@@ -37,26 +47,43 @@ async function addDueJobs(change: QueueChange, round: DueRound, countMax: number
   const all = entries.map(({ value }) => parse<Entry>(value));
   const count = Math.min(countMax, Math.max(1, room), countWithin(all, dataBytesMax));
   const ids = all.slice(0, count).map(({ id }) => id);
-  const missed: Missed[] = [];
+  const trouble: ScheduleTrouble = { missed: [], paused: [] };
   change.mayEvict = true;
   for (const [at, stored] of (await readSchedules(store, ids)).entries()) {
     const [id, { key, modRevision }] = [ids[at]!, entries[at]!];
     draft.require({ key, modRevision });
     draft.delete(key);
-    if (stored?.record.nextAt === undefined || stored.record.nextAt > round.now) continue;
-    const { record, data } = stored;
-    const { jobAt, ...times } = timesOf(record, round);
-    let after: ScheduleRecord = { ...record, ...times };
-    if (jobAt !== undefined) {
-      if (room <= 0) await checkRoom(change, 1);
-      const job = changed(record.job, { addedAt: store.now(), schedule: { id, at: jobAt } });
-      after = { ...after, lastAt: jobAt, lastJobId: change.insert(undefined, job, textOf(data)) };
-    }
-    if (record.missed === "skip" && after.missedAt !== record.missedAt)
-      missed.push({ id, at: after.missedAt! });
-    writeSchedule(change, id, record, after);
+    const time = stored?.record.nextAt;
+    if (time === undefined || key !== dueKey(store.keys, "schedule", { time, name: id })) continue;
+    writeSchedule(change, id, stored!.record, advance(change, id, stored!, round, trouble));
   }
-  return missed;
+  if (change.added.size > Math.max(0, room)) throw queueFull(change, room, change.added.size);
+  return trouble;
+}
+
+/** Adds the job that is due, if any, and returns the schedule as it is after that. */
+function advance(
+  change: QueueChange,
+  id: string,
+  stored: StoredSchedule,
+  round: DueRound,
+  trouble: ScheduleTrouble,
+): ScheduleRecord {
+  const { record } = stored;
+  let decided: ReturnType<typeof timesOf> & { readonly json: string };
+  try {
+    decided = { ...timesOf(record, round), json: textOf(dataOf(id, stored)) };
+  } catch (error) {
+    // This machine may not know the time zone. The schedule must not hold up those after it.
+    trouble.paused.push({ id, error });
+    return { ...record, isPaused: true, nextAt: undefined };
+  }
+  const { jobAt, nextAt, missedAt, json } = decided;
+  if (record.missed === "skip" && missedAt !== record.missedAt)
+    trouble.missed.push({ id, at: missedAt! });
+  if (jobAt === undefined) return { ...record, nextAt, missedAt };
+  const job = changed(record.job, { addedAt: change.store.now(), schedule: { id, at: jobAt } });
+  return { ...record, nextAt, lastAt: jobAt, lastJobId: change.insert(undefined, job, json) };
 }
 
 /**

@@ -14,7 +14,7 @@ import type { ClockLead } from "./clock-lead.js";
 import { DueChore } from "./due-chore.js";
 import { type DeadlineHooks, dueDeadlines } from "./due-deadlines.js";
 import { delayedJobs, dueGroups } from "./due-indexes.js";
-import { dueSchedules, type Missed } from "./due-schedules.js";
+import { dueSchedules, type ScheduleTrouble } from "./due-schedules.js";
 import { Trimmer } from "./trimmer.js";
 
 /** An attempt whose worker has disappeared. */
@@ -36,7 +36,7 @@ export interface MaintenanceSetup extends DeadlineHooks {
   readonly isLive: (key: string) => boolean;
   readonly config: () => QueueConfig;
   readonly onCrashed: (crash: Crash) => void;
-  readonly onMissed: (missed: Missed[]) => void;
+  readonly onScheduled: (trouble: ScheduleTrouble) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -85,7 +85,7 @@ export class Maintenance {
     const indexes = {
       deadline: dueDeadlines(store, setup),
       group: dueGroups(store),
-      schedule: dueSchedules(store, setup.onMissed),
+      schedule: dueSchedules(store, setup.onScheduled),
     } satisfies Record<DueKind, unknown>;
     this.#due = new Map(
       Object.entries(indexes).map(([kind, index]) => {

@@ -260,7 +260,7 @@ export class QueueWorker<Data> implements Worker {
         void inContext(one, () => this.#reports.failure(one.error, this.#attemptOf(one), true));
       },
       onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
-      onMissed: (missed) => this.#reports.missedTimes(missed),
+      onScheduled: (trouble) => this.#reports.scheduleTrouble(trouble),
       onError: (error) => this.#onTrouble(error),
     });
   }

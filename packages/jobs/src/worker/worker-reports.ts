@@ -8,6 +8,7 @@ import type { WorkOptions } from "../api/worker-types.js";
 import { failureText, QueueLog } from "../core/queue-log.js";
 import { counted } from "../inspect/reasons.js";
 import type { QueueStore } from "../store/queue-store.js";
+import type { ScheduleTrouble } from "./due-schedules.js";
 import type { StepFailure } from "./steps/attempt-port.js";
 
 /** A worker remembers this many warnings about handlers, so that it prints each only once. */
@@ -87,9 +88,12 @@ export class WorkerReports<Data> {
     this.#warn(what, "inspect the job to get its unreadMessages", { id });
   }
 
-  missedTimes([first, ...others]: readonly { readonly id: string; readonly at: number }[]): void {
+  scheduleTrouble({ missed: [first, ...others], paused }: ScheduleTrouble): void {
+    for (const { id, error } of paused)
+      this.outage(`schedule ${JSON.stringify(id)} cannot be used, and is now paused`, error);
+    if (first === undefined) return;
     const rest = others.length > 0 ? `, and ${counted(others.length, "other schedule")} too` : "";
-    const what = `schedule ${JSON.stringify(first!.id)} has missed its time ${new Date(first!.at).toISOString()}${rest}`;
+    const what = `schedule ${JSON.stringify(first.id)} has missed its time ${new Date(first.at).toISOString()}${rest}`;
     this.#warn(what, 'the queue had no worker or was full; pass missed: "run" to catch up');
   }
 
