@@ -6,6 +6,7 @@ import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { EmbeddedEngine, importKeys } from "../src/index.js";
 import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.js";
+import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.js";
 
 const dayMs = 86_400_000;
 const patiently = { timeout: 20_000 };
@@ -20,6 +21,12 @@ async function twoStores() {
   await age(source.client());
   const move = async () => importKeys(target.client(), await exportedLines(source.admin));
   return { source, target, move };
+}
+
+/** Imports the lines up to the last that has `text`, as an import that is interrupted there does. */
+async function importUpTo(client: EngineClient, lines: readonly string[], text: string) {
+  const keys = lines.findLastIndex((line) => line.includes(text));
+  await importKeys(client, [...lines.slice(0, keys + 1), lineOf({ end: true, keys })]);
 }
 
 describe("imported jobs", () => {
@@ -138,11 +145,39 @@ describe("imported jobs", () => {
   it("come after their steps, so that no worker finds a job without them", async () => {
     const { source } = await twoStores();
     const old = queue(source.client(), "q");
-    await old.send((await old.add(null)).id, "a");
+    await old.send((await old.add(null, { deadline: new Date(Date.now() + dayMs) })).id, "a");
+    await old.schedule("s", "0 0 * * *", null);
     const folders = (await exportedLines(source.admin)).flatMap(
       (line) => /jobs\/q\/(\w+)/.exec(line)?.[1] ?? [],
     );
-    expect([...new Set(folders)]).toEqual(["data", "job", "step", "open", "live"]);
+    const stages = ["data job step template", "open schedule", "due live"];
+    expect([...new Set(folders)].join(" ")).toBe(stages.join(" "));
+  });
+
+  it("start although a worker has ended the job before them in their group first", async () => {
+    const { source, target } = await twoStores();
+    const [old, moved] = [queue(source.client(), "q"), queue(target.client(), "q")];
+    await old.addMany(["a", "b"].map((id) => ({ id, data: null, group: "g" })));
+    const lines = await exportedLines(source.admin);
+    await importUpTo(target.client(), lines, "open/ready/");
+    const first = moved.work(() => "ran");
+    await moved.result("a");
+    await first.close();
+    moved.work(() => "ran");
+    await importKeys(target.client(), lines);
+    expect(await moved.result("b", { timeoutMs: 10_000 })).toBe("ran");
+  });
+
+  it("keep their deadlines, group rates and schedules, for a worker that is already running", async () => {
+    const { source, target, move } = await twoStores();
+    const [old, moved] = [queue(source.client(), "q"), queue(target.client(), "q")];
+    await addTenantJobs(old);
+    const ran = new Set<unknown>();
+    moved.work(({ data }) => void ran.add(data), { onError: () => undefined });
+    await expect.poll(async () => (await moved.status())?.workerCount).toBe(1);
+    await move();
+    expect(await moved.getSchedule("paused")).toEqual(await old.getSchedule("paused"));
+    await expectTenantJobs(moved, ran);
   });
 
   it("are not merged into a queue that has jobs", async () => {
@@ -156,6 +191,26 @@ describe("imported jobs", () => {
     expect(result).toMatchObject({ written: 1, keptQueues: ["my mails"] });
     expect(await contentsOf(target.client(), "_coordination/")).toEqual(before);
   });
+
+  it.each([
+    { keepExisting: false, cron: "0 0 1 1 *", data: "old" },
+    { keepExisting: true, cron: "0 0 1 7 *", data: "new" },
+  ])(
+    "leave each schedule with one next time if keepExisting is $keepExisting",
+    async ({ keepExisting, ...expected }) => {
+      const [source, target] = [await memoryEngine(), await memoryEngine()];
+      const [old, moved] = [queue(source.client(), "q"), queue(target.client(), "q")];
+      for (const id of ["both", "only old", "same"]) await old.schedule(id, "0 0 1 1 *", "old");
+      for (const id of ["both", "only new"]) await moved.schedule(id, "0 0 1 7 *", "new");
+      await moved.schedule("same", "0 0 1 1 *", "new");
+      await importKeys(target.client(), await exportedLines(source.admin), { keepExisting });
+      expect(await moved.getSchedule("both")).toMatchObject(expected);
+      const times = () => contentsOf(target.client(), "_coordination/jobs/q/due/");
+      expect((await times()).size).toBe(4);
+      for (const { id } of (await moved.schedules()).schedules) await moved.removeSchedule(id);
+      expect(await times()).toEqual(new Map());
+    },
+  );
 
   it("of BullMQ keep their place before and behind new ones", async () => {
     const { source, target, move } = await twoStores();

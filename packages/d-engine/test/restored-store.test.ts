@@ -13,6 +13,7 @@ import {
   ThreadedEngine,
 } from "../src/index.js";
 import { command } from "./backup-tools.js";
+import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.js";
 
 const dayMs = 86_400_000;
 const small = { segmentBytes: 4 << 20 };
@@ -27,6 +28,7 @@ beforeAll(async () => {
   await client.put("login", "1", { ttlMs: 30 * dayMs });
   await client.put("ban", "1", { expiresAt: Date.now() + dayMs });
   await queue(client, "mails").add("old");
+  await addTenantJobs(queue(client, "tenants"));
   await engine.auth.addUser("root", { password: "a password for the test" });
   await engine.auth.grantRole("root", "root");
   await engine.auth.enable();
@@ -74,6 +76,13 @@ describe("a restored node", () => {
     expect(Math.min(...again)).toBeGreaterThan(Math.max(...tokens));
     const { out } = await command({}, "put", "new", "3", "--json", "--data-dir", at("second"));
     expect(JSON.parse(out).revision).toBeGreaterThan(Math.max(...again));
+  });
+
+  it("keeps the deadlines, group rates and schedules of a queue", async () => {
+    const jobs = queue((await restored("tenants")).client(), "tenants");
+    const ran = new Set<unknown>();
+    await using _ = jobs.work(({ data }) => void ran.add(data), { onError: () => undefined });
+    await expectTenantJobs(jobs, ran);
   });
 
   it("removes a key whose TTL ends, and reads from a cache in another thread", async () => {

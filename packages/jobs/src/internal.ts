@@ -47,7 +47,14 @@ export { groupFailures } from "./inspect/scan/group-failures.js";
 export type { JobSource, Matches, ScannedJob } from "./inspect/scan/job-source.js";
 export { selectJobs } from "./inspect/scan/scan-records.js";
 export { searchJobs } from "./inspect/scan/search-jobs.js";
-export { BEFORE_ALL, ImportedJobs, journalOf } from "./store/imported-jobs.js";
+export {
+  BEFORE_ALL,
+  groupCheck,
+  ImportedJobs,
+  journalOf,
+  nextTimeOf,
+  type QueuePair,
+} from "./store/imported-jobs.js";
 export { queueNames } from "./store/queue-names.js";
 export { type QueueSummary, readQueues } from "./store/read-queues.js";
 export { outputText } from "./worker/output/output-values.js";

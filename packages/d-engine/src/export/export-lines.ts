@@ -7,7 +7,7 @@ import { files, filesSync } from "@d-engine/platform/internal";
 import { nodeClock } from "@d-engine/server";
 import { isMissing, storageError } from "@d-engine/server/internal";
 import { endLine, keyLine, startLine } from "./line-format.js";
-import { IMPORT_MARK, QUEUE_ROOTS, queueKeyOf, STAGE } from "./queue-layout.js";
+import { isDerived, QUEUE_ROOTS, queueKeyOf, STAGE } from "./queue-layout.js";
 
 export interface ExportJob {
   /** Streams the state. It may create the directory `scratch`. */
@@ -119,14 +119,16 @@ function* inImportOrder(stored: StoredKeys): Generator<readonly [StoredKey, isIn
     if (part?.journal !== journal) yield* release();
     journal = part?.journal;
     if (journal !== undefined) held.push({ key: one.key, modRevision: one.modRevision });
-    else if (part === undefined || (part.stage === STAGE.data && part.rest !== IMPORT_MARK))
+    else if (part === undefined || (part.stage === STAGE.data && !isDerived(part)))
       yield [one, false];
   }
   yield* release();
   for (const stage of [STAGE.index, STAGE.wake]) {
     for (const root of QUEUE_ROOTS) {
-      for (const one of stored.withPrefix(root))
-        if (queueKeyOf(one.key)?.stage === stage) yield [one, false];
+      for (const one of stored.withPrefix(root)) {
+        const part = queueKeyOf(one.key);
+        if (part?.stage === stage && !isDerived(part)) yield [one, false];
+      }
     }
   }
 }

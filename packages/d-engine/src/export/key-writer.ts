@@ -1,7 +1,7 @@
 import type { CallOptions, EngineClient, TxnStep } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
-import { bytesOf, markSteps, type Write } from "./queue-imports.js";
+import { bytesOf, markSteps, outdatedTimeSteps, type Write } from "./queue-imports.js";
 import { refusalOf } from "./read-lines.js";
 
 /** A batch is small enough not to hold up the store's other writers. */
@@ -69,7 +69,8 @@ export class KeyWriter {
 
   async #commit(writes: readonly Write[]): Promise<void> {
     const { client, keepExisting, bounds } = this.#setup;
-    const steps = writes.map(({ key: text, value, expiresAt, ttlMs, replaces }): TxnStep => {
+    const steps = writes.flatMap((write): TxnStep[] => {
+      const { key: text, value, expiresAt, ttlMs, replaces, companions = [] } = write;
       const key = bytesOf(text);
       const put: TxnStep = {
         kind: "put",
@@ -78,12 +79,13 @@ export class KeyWriter {
         ...(expiresAt && { expiresAt }),
         ...(ttlMs && { ttlMs }),
       };
-      if (!keepExisting || replaces) return put;
-      return { kind: "txn", ...txnParts([{ key, exists: false }], [put]) };
+      if (!keepExisting || replaces) return [put, ...companions];
+      return [{ kind: "txn", ...txnParts([{ key, exists: false }], [put, ...companions]) }];
     });
+    const outdated = await outdatedTimeSteps(this.#setup, writes);
     const { results } = await client
       .txn()
-      .of(txnParts([], [...steps, ...markSteps(writes)]))
+      .of(txnParts([], [...outdated, ...steps, ...markSteps(writes)]))
       .commit(bounds);
     const kept = results.filter((result) => result.kind === "txn" && !result.succeeded).length;
     this.kept += kept;

@@ -3,12 +3,21 @@
  * moved on would give a job two states. So a queue is imported only where it has no jobs, and each key
  * that a worker may have seen is written only once. The queue's `IMPORT_MARK` records the export and the
  * last such key, in the same transaction, and a repeated import continues from there.
+ *
+ * Stored schedules do not refer to each other, so each is overwritten or kept like an ordinary key.
  */
 import { unescape as unescapeName } from "node:querystring";
 import type { CallOptions, EngineClient, TxnStep } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
-import { ImportedJobs } from "@d-engine/jobs/internal";
-import { convertBullmq, IMPORT_MARK, type QueueKey, queueKeyOf, STAGE } from "./queue-layout.js";
+import { groupCheck, ImportedJobs, nextTimeOf, type QueuePair } from "@d-engine/jobs/internal";
+import {
+  convertBullmq,
+  IMPORT_MARK,
+  isSchedule,
+  type QueueKey,
+  queueKeyOf,
+  STAGE,
+} from "./queue-layout.js";
 import { type NumberedLine, refusalOf } from "./read-lines.js";
 
 /** A key to write. */
@@ -17,6 +26,16 @@ export interface Write extends NumberedLine {
   readonly part?: QueueKey;
   /** Set for a key that a queue needs even if existing keys are kept. */
   readonly replaces?: boolean;
+  /** The puts that take effect if and when this one does. */
+  readonly companions?: readonly TxnStep[];
+}
+
+interface ImportedQueue {
+  readonly exportId: string;
+  /** The position up to which its keys are skipped. */
+  readonly after: string;
+  /** Whether the lines so far have a job that waits behind another of its group. */
+  hasStandby: boolean;
 }
 
 interface Setup {
@@ -32,8 +51,7 @@ export class QueueImports {
   readonly kept: string[] = [];
   readonly #setup: Setup;
   readonly #jobs = new ImportedJobs();
-  /** For each queue, its export, and the position up to which its keys are skipped. */
-  readonly #queues = new Map<string, { readonly exportId: string; readonly after: string }>();
+  readonly #queues = new Map<string, ImportedQueue>();
 
   constructor(setup: Setup) {
     this.#setup = setup;
@@ -56,15 +74,21 @@ export class QueueImports {
       );
     let known = this.#queues.get(part.queue);
     if (known === undefined) {
-      known = { exportId, after: await this.#startOf(line, part) };
+      known = { exportId, after: await this.#startOf(line, part), hasStandby: false };
       this.#queues.set(part.queue, known);
     }
     if (known.exportId !== exportId)
       this.#refuse(line, part, "which an earlier export in this file has too; remove one of them");
-    const { key, value } = this.#converted(line, part);
+    const { key, value, derived } = this.#converted(line, part);
+    known.hasStandby ||= part.rest.startsWith("open/standby/");
     if (positionOf(part) <= known.after) return undefined;
     const replaces = part.stage === STAGE.wake || (part.isBullmq && part.rest === "last-id");
-    return { ...line, key: part.queue + key, value, part, replaces };
+    // A worker may have ended a group's job before the next one arrived, and nothing else would admit that.
+    if (known.hasStandby && part.rest === "live/wake") derived.push(...groupCheck());
+    const companions = derived.map(
+      (one): TxnStep => ({ kind: "put", key: bytesOf(part.queue + one.key), value: one.value }),
+    );
+    return { ...line, key: part.queue + key, value, part, replaces, companions };
   }
 
   async #startOf(line: NumberedLine, part: QueueKey): Promise<string> {
@@ -88,12 +112,14 @@ export class QueueImports {
     return afterAll;
   }
 
-  #converted(line: NumberedLine, part: QueueKey) {
+  #converted(line: NumberedLine, part: QueueKey): QueuePair & { derived: QueuePair[] } {
     const { queue, rest, isBullmq } = part;
     try {
-      return isBullmq
+      const pair = isBullmq
         ? convertBullmq(rest, line.value)
         : this.#jobs.convert(queue, { key: rest, value: line.value });
+      const nextTime = isSchedule(part) ? nextTimeOf(pair) : undefined;
+      return { ...pair, derived: nextTime === undefined ? [] : [nextTime] };
     } catch (error) {
       const isMalformed = error instanceof SyntaxError || error instanceof TypeError;
       if (!isMalformed && !isEngineError(error, "INVALID_RESPONSE")) throw error;
@@ -120,6 +146,25 @@ export function markSteps(writes: readonly Write[]): TxnStep[] {
     key: bytesOf(queue + IMPORT_MARK),
     value,
   }));
+}
+
+/** Returns the deletes of the next times of the store's schedules that `writes` overwrite. */
+export async function outdatedTimeSteps(
+  { client, keepExisting, bounds }: Setup,
+  writes: readonly Write[],
+): Promise<TxnStep[]> {
+  const schedules = keepExisting ? [] : writes.filter(({ part }) => part && isSchedule(part));
+  if (schedules.length === 0) return [];
+  const stored = await client.getMulti(
+    schedules.map(({ key }) => bytesOf(key)),
+    { ...bounds, consistency: "linearizable" },
+  );
+  return schedules.flatMap(({ part, value }, at): TxnStep[] => {
+    const { queue, rest: key } = part!;
+    const old = stored[at] && nextTimeOf({ key, value: stored[at] });
+    if (old === undefined || old.key === nextTimeOf({ key, value })?.key) return [];
+    return [{ kind: "delete", keys: bytesOf(queue + old.key) }];
+  });
 }
 
 /** Grows from line to line within a queue, except in a journal. */

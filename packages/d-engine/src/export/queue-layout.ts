@@ -5,12 +5,15 @@
  * therefore has three stages: all other keys, the keys through which workers find jobs, and those that
  * wake the workers. The keys of a job's journal come in the order of their revisions, and an import
  * gives them revisions in the same order.
+ *
+ * The times under `due/` are in the last stage, because a worker that acts on one moves keys of the second.
+ * A schedule's time is not exported: an import derives it from the schedule, and writes both together.
  */
 import { BEFORE_ALL, journalOf, numberAt, sortable } from "@d-engine/jobs/internal";
 
 export const QUEUE_ROOTS = ["_coordination/bullmq/", "_coordination/jobs/"] as const;
 
-/** The key in a queue that records how far an import has come. It is never exported. */
+/** The key in a queue that records how far an import has come. */
 export const IMPORT_MARK = "imported";
 
 export const STAGE = { data: 0, index: 1, wake: 2 } as const;
@@ -28,14 +31,14 @@ export interface QueueKey {
 }
 
 const indexes =
-  /^(?:open|orphans|unconfirmed|(?:completed|failed)(?:-v2)?|ready|delayed|active|waiting-children)\//;
+  /^(?:open|orphans|schedule|unconfirmed|(?:completed|failed)(?:-v2)?|ready|delayed|active|waiting-children)\//;
 
 /** Returns `undefined` if the key does not belong to a queue. */
 export function queueKeyOf(key: string): QueueKey | undefined {
   const [queue, folder, name = ""] = /^_coordination\/(jobs|bullmq)\/([^/]+)\//.exec(key) ?? [];
   if (queue === undefined) return undefined;
   const rest = key.slice(queue.length);
-  const wakes = /^live\/(?:wake|delay|orphans)$/.test(rest);
+  const wakes = /^(?:due\/|live\/(?:due\/|(?:wake|delay|orphans)$))/.test(rest);
   const stage = wakes ? STAGE.wake : indexes.test(rest) ? STAGE.index : STAGE.data;
   const steps = journalOf(rest);
   return {
@@ -46,6 +49,16 @@ export function queueKeyOf(key: string): QueueKey | undefined {
     stage,
     journal: steps && queue + steps,
   };
+}
+
+/** Whether the key is one that an import writes without a line for it. */
+export function isDerived({ rest }: QueueKey): boolean {
+  return rest === IMPORT_MARK || rest.startsWith("due/schedule/");
+}
+
+/** Whether the key is the record of a stored schedule. */
+export function isSchedule({ isBullmq, rest }: QueueKey): boolean {
+  return !isBullmq && rest.startsWith("schedule/");
 }
 
 /** Does for a BullMQ queue what `ImportedJobs` does for `queue()`. */

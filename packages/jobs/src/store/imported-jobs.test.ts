@@ -26,6 +26,13 @@ describe("ImportedJobs", () => {
     });
   });
 
+  it.each(["permit/a%2Fb/", "live/permit/"])(
+    "moves the permits under %s before new ones",
+    (prefix) => {
+      expect(converter()(`${prefix}c15o`, {})[0]).toBe(`${prefix}a0c15o`);
+    },
+  );
+
   it("numbers the output of all attempts in one sequence, and starts again for the next job", () => {
     const convert = converter();
     const value = [VALUE, 0, 0, "v"];

@@ -1,10 +1,14 @@
 /*
  * A waiting job's place in line and the cursors of its output begin with a revision. Another store
  * may be at a lower one, so its new jobs would overtake the imported ones, and new output would come
- * before old. An import therefore moves both to revision 0, which no store issues.
+ * before old. An import therefore moves both to revision 0, which no store issues, and likewise the
+ * permits of rate limits, whose first one says when the next job may start.
  */
 import { numberAt, sortable } from "../core/sortable.js";
+import { type DueKind, type DueValues, dueKey } from "./due-keys.js";
 import { type ActiveEntry, type JobRecord, type NextEntry, parse } from "./job-record.js";
+import { RELATIVE_KEYS } from "./queue-keys.js";
+import type { ScheduleRecord } from "./schedules.js";
 import {
   cursorOf,
   type OutputChunk,
@@ -72,6 +76,31 @@ export class ImportedJobs {
   }
 }
 
+/** Returns the key through which workers find a `schedule/ID`, or `undefined` if it has no next time. */
+export function nextTimeOf({ key, value }: QueuePair): QueuePair | undefined {
+  const { nextAt: time, job } = parse<ScheduleRecord>(value);
+  if (time === undefined) return undefined;
+  const name = key.slice(RELATIVE_KEYS.schedule("").length);
+  const id = Buffer.from(name, "latin1").toString();
+  return duePair("schedule", { time, name }, { id, bytes: job.bytes });
+}
+
+/** Returns the keys that make a worker admit the next job of every group whose limits allow that. */
+export function groupCheck(): QueuePair[] {
+  return [
+    duePair("group", { time: 0, name: "/" }, { from: "" }),
+    { key: RELATIVE_KEYS.dueWake("group"), value: new Uint8Array() },
+  ];
+}
+
+function duePair<Kind extends DueKind>(
+  kind: Kind,
+  due: { readonly time: number; readonly name: string },
+  value: DueValues[Kind],
+): QueuePair {
+  return pairOf(dueKey(RELATIVE_KEYS, kind, due), value);
+}
+
 /**
  * Returns the `step/ID/` of a key in a job's journal, or `undefined` for any other key. The mod
  * revisions of these keys decide which signal, message or cancellation came first.
@@ -90,9 +119,12 @@ function stepsOf(key: string): string | undefined {
   return steps.endsWith("/") ? key.slice(0, Buffer.byteLength(steps)) : undefined;
 }
 
-/** Moves a ready or standby key to the front of its priority or group. Other keys sort by time. */
+/** The start of a ready key, a standby key or a permit. Other keys sort by time. */
+const ordered = /^(?:open\/ready(?:-v2)?|(?:open\/standby|permit)\/[^/]*|live\/permit)\//;
+
+/** Moves a key to the front of its priority, group or rate limit. */
 function placeOf(key: string): string {
-  const [start] = /^open\/(?:ready(?:-v2)?|standby\/[^/]*)\//.exec(key) ?? [];
+  const [start] = ordered.exec(key) ?? [];
   if (start === undefined) return key;
   const priority = start.startsWith("open/ready") ? sortable(numberAt(key, start.length)) : "";
   const at = start.length + priority.length;
