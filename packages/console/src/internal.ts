@@ -23,6 +23,7 @@ export {
   QUEUE_STATES,
   readQueueList,
   readQueueStatus,
+  readSchedulingQueues,
 } from "./queues/queue-catalog.js";
 export { clientStore } from "./store/client-store.js";
 export { readProcesses } from "./store/read-processes.js";

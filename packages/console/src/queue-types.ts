@@ -3,6 +3,7 @@ import type {
   FailureGroup,
   FailureReport,
   JobReason,
+  JobSchedule,
   OutputEvent,
   QueueStatus,
   SearchPage,
@@ -119,6 +120,28 @@ export interface OutputAnswer {
   readonly next: string | undefined;
   /** Whether more output is stored already. */
   readonly more: boolean;
+}
+
+/** A stored schedule in a list. */
+export interface ScheduleRow extends Omit<JobSchedule, "data"> {
+  readonly data: JsonText | undefined;
+}
+
+/** Response of `/api/queue-schedules`. */
+export interface QueueSchedulesAnswer {
+  /** `null` if the queue does not exist. */
+  readonly status: AnyQueueStatus | null;
+  readonly schedules: readonly ScheduleRow[];
+  /** The `after` that selects the next page. */
+  readonly next: string | undefined;
+  /** The server's time, which decides whether a schedule is overdue. */
+  readonly now: number;
+}
+
+/** A queue, and the number of its stored schedules. `/api/scheduling-queues` responds with a list. */
+export interface SchedulingQueue {
+  readonly name: string;
+  readonly schedules: number;
 }
 
 /** Response of a call that changes the jobs of a whole state. */

@@ -103,6 +103,33 @@ describe("checkHealth", () => {
     ]);
   });
 
+  it("reports the stored schedules that are due while no worker can add their jobs", async () => {
+    const { engine, client } = await testEngine();
+    const jobs = queue(client, "digests");
+    for (const id of ["a", "b", "c"]) await jobs.schedule(id, "0 0 1 1 *", null);
+    await jobs.pauseSchedule("a");
+    expect(await checkHealth(engine)).toMatchObject({ problems: [], queues: [{ schedules: 3 }] });
+    await engine.skipTime(366 * 86_400_000);
+    const problem = (severity: string, text: RegExp) => [
+      { severity, area: "jobs", name: "digests", message: expect.stringMatching(text) },
+    ];
+    const problems = async () => (await checkHealth(engine)).problems;
+    expect(await problems()).toEqual(
+      problem(
+        "error",
+        /Schedule "b" has been due since .*, and 1 more is due\. The queue has no worker/,
+      ),
+    );
+    await jobs.pause();
+    expect(await problems()).toEqual(problem("warning", /is paused, and it has no worker/));
+    await jobs.resume();
+    const worker = "_coordination/jobs/digests/live/worker/w";
+    await client.put(worker, JSON.stringify({ slots: 1 }));
+    expect(await problems()).toEqual(problem("error", /has only older ones/));
+    await client.put(worker, JSON.stringify({ slots: 1, undoes: true }));
+    expect(await problems()).toEqual([]);
+  });
+
   it("names a queue that it cannot read, and still checks the others", async () => {
     const { engine, client } = await testEngine();
     await client.put("_coordination/jobs/a/live/config", "not JSON");

@@ -19,6 +19,7 @@ import {
   queueHref,
   reasonText,
   type Selection,
+  scheduleLink,
   stepName,
 } from "./queue-links.js";
 
@@ -112,6 +113,12 @@ export function jobTable(
         jobLink(queue, job.id),
         job.name !== undefined && element("p", { class: "note name" }, nameLabel(job.name)),
         job.group !== undefined && note("group ", groupLink(queue, job.group)),
+        job.schedule && note("schedule ", scheduleLink(queue, job.schedule.id)),
+        job.deadline !== undefined &&
+          job.finishedAt === undefined &&
+          note(
+            element("span", { title: time(job.deadline) }, `deadline ${relative(job.deadline)}`),
+          ),
       ),
       element("td", { class: "why" }, ...remarkOf(queue, job)),
       element("td", { class: "data" }, jsonCode(job.data)),

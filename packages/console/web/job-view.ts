@@ -17,6 +17,7 @@ import {
   kindBadge,
   queueLink,
   reasonBanner,
+  scheduleLink,
   stateBadge,
   stepName,
 } from "./queue-links.js";
@@ -110,7 +111,7 @@ function card(title: string, ...content: readonly Child[]): HTMLElement {
 }
 
 function jobFacts(queue: QueueRef, job: Job, now: number): HTMLElement {
-  const { name, group, parent, worker } = job;
+  const { name, group, parent, worker, schedule } = job;
   const when = (at: number | undefined) =>
     at !== undefined &&
     element("span", {}, time(at), " ", element("span", { class: "note" }, relative(at, now)));
@@ -123,12 +124,18 @@ function jobFacts(queue: QueueRef, job: Job, now: number): HTMLElement {
       parentQueue &&
         element("span", {}, jobLink(parentQueue, parent.id), " in ", queueLink(parentQueue)),
     ],
+    [
+      "Schedule",
+      schedule &&
+        element("span", {}, scheduleLink(queue, schedule.id), ` for ${time(schedule.at)}`),
+    ],
     ["Priority", count(job.priority)],
     ["Attempts", `${count(job.attempts)} of ${count(job.attemptsMax)}`],
     ["Worker", worker && processLabel(worker.process ?? null)],
     ["Added", when(job.addedAt)],
     ["Last started", when(job.startedAt)],
     [job.waitingFor === undefined ? "Due" : "Stops waiting", when(job.runAt)],
+    ["Deadline", when(job.deadline)],
     ["Finished", when(job.finishedAt)],
   ]);
 }

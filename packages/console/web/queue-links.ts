@@ -1,6 +1,7 @@
 import type { InspectedState, JobError, JobKind, JobReason, QueueRef } from "../src/queue-types.js";
 import { type Child, element, note } from "./element.js";
 import { nameLabel, oneLine } from "./escapes.js";
+import { counted } from "./format.js";
 import { hrefOf } from "./route.js";
 
 /** The part of a queue's page that its URL selects. */
@@ -22,12 +23,33 @@ export function queueLink(queue: QueueRef): HTMLElement {
   return nameLink(queueHref(queue), queue.name);
 }
 
-export function jobLink({ kind, name }: QueueRef, id: string): HTMLElement {
-  return nameLink(hrefOf([kind === "jobs" ? "queues" : kind, name, id]), id);
+export function jobHref({ kind, name }: QueueRef, id: string): string {
+  return hrefOf([kind === "jobs" ? "queues" : kind, name, id]);
+}
+
+export function jobLink(queue: QueueRef, id: string): HTMLElement {
+  return nameLink(jobHref(queue, id), id);
 }
 
 export function groupLink(queue: QueueRef, group: string): HTMLElement {
   return nameLink(queueHref(queue, { find: group }), group);
+}
+
+/** The page of a queue's stored schedules, which starts at the id `from`, or after the id `after`. */
+export function schedulesHref(
+  queueName: string,
+  start: Partial<Record<"from" | "after", string>> = {},
+): string {
+  return hrefOf(["schedules", queueName], start);
+}
+
+export function scheduleLink({ name }: QueueRef, id: string): HTMLElement {
+  return nameLink(schedulesHref(name, { from: id }), id);
+}
+
+export function schedulesLink({ name, schedules }: { name: string; schedules?: number }): Child {
+  if (schedules === undefined) return undefined;
+  return element("a", { href: schedulesHref(name) }, counted(schedules, "schedule"));
 }
 
 function nameLink(href: string, name: string): HTMLElement {

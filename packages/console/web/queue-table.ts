@@ -1,8 +1,8 @@
 import type { AnyQueueStatus, JobKind } from "../src/queue-types.js";
-import { element, table } from "./element.js";
+import { element, note, table } from "./element.js";
 import { count, duration } from "./format.js";
 import { kindCount, kindCountText, kindName, kindsIn } from "./job-kinds.js";
-import { kindBadge, queueHref, queueLink, reasonText } from "./queue-links.js";
+import { kindBadge, queueHref, queueLink, reasonText, schedulesLink } from "./queue-links.js";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 
@@ -53,6 +53,7 @@ function queueRow(queue: AnyQueueStatus): HTMLElement {
       kindBadge(queue),
       isPaused && element("span", { class: "state warn" }, "paused"),
       lacksWorker(queue) && element("span", { class: "state is-alarm" }, "no worker"),
+      queue.schedules !== undefined && note(schedulesLink(queue)),
     ),
     ...states.flatMap(kindsIn).map(countCell),
     cell("workers", count(workerCount)),

@@ -18,7 +18,13 @@ import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 import { processLabel } from "./process-label.js";
 import { queueCharts } from "./queue-charts.js";
-import { kindBadge, queueHref, reasonBanner, type Selection } from "./queue-links.js";
+import {
+  kindBadge,
+  queueHref,
+  reasonBanner,
+  type Selection,
+  schedulesLink,
+} from "./queue-links.js";
 
 const workersShown = 5;
 
@@ -142,7 +148,11 @@ function heading(queue: QueueRef, status: AnyQueueStatus | null, actions: JobAct
 
 function summary(status: AnyQueueStatus): Child[] {
   const { reason, counts, limits, oldestWaitingAt, lastFailedAt } = status;
-  const { concurrency, rate, groupConcurrency, jobsMax } = limits;
+  const { concurrency, rate, groupConcurrency, groupRate, jobsMax } = limits;
+  const perGroup = [
+    ...(groupConcurrency === null ? [] : [`${counted(groupConcurrency, "job")} at a time`]),
+    ...(groupRate === undefined ? [] : [rateText(groupRate)]),
+  ];
   const title =
     counts.waiting > 0
       ? `${counted(counts.waiting, "job is", "jobs are")} waiting.`
@@ -150,12 +160,10 @@ function summary(status: AnyQueueStatus): Child[] {
   const pairs = [
     ["Workers", workerList(status)],
     ["Concurrency limit", concurrency === null ? "none" : counted(concurrency, "active job")],
-    [
-      "Rate limit",
-      rate === null ? "none" : `${counted(rate.max, "job")} per ${period(rate.perMs)}`,
-    ],
-    ["Per group", groupConcurrency !== null && `${counted(groupConcurrency, "job")} at a time`],
+    ["Rate limit", rate === null ? "none" : rateText(rate)],
+    ["Per group", perGroup.join(", ")],
     ["Size limit", jobsMax !== null && counted(jobsMax, "unfinished job")],
+    ["Stored schedules", schedulesLink(status)],
     [
       "Oldest waiting",
       oldestWaitingAt !== undefined && duration(Math.max(0, Date.now() - oldestWaitingAt)),
@@ -168,15 +176,15 @@ function summary(status: AnyQueueStatus): Child[] {
   ];
 }
 
-/** Formats the period of a rate limit exactly, unlike `duration`. */
-function period(ms: number): string {
+/** Formats a rate limit. Its period is exact, unlike that of `duration`. */
+function rateText({ max, perMs }: { readonly max: number; readonly perMs: number }): string {
   const units = [
     ["h", 3_600_000],
     ["min", 60_000],
     ["s", 1_000],
   ] as const;
-  const [unit, size] = units.find(([, one]) => ms % one === 0) ?? ["ms", 1];
-  return `${count(ms / size)} ${unit}`;
+  const [unit, size] = units.find(([, one]) => perMs % one === 0) ?? ["ms", 1];
+  return `${counted(max, "job")} per ${count(perMs / size)} ${unit}`;
 }
 
 function workerList({ workers, workerCount }: AnyQueueStatus): Child {

@@ -1,4 +1,5 @@
 import type { RunScheduleAnswer, ScheduleEntry, SchedulesAnswer } from "../src/api-types.js";
+import type { SchedulingQueue } from "../src/queue-types.js";
 import { call } from "./api.js";
 import { confirmed } from "./confirm.js";
 import { button, element, emptyState, table, update } from "./element.js";
@@ -7,14 +8,26 @@ import { time } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 import { processLabel } from "./process-label.js";
+import { queueLink, schedulesLink } from "./queue-links.js";
+import { queueSchedulesView } from "./queue-schedules-view.js";
 
-/** Lists schedules with their last result and next run time. */
+/** Opens the list of schedules, or the stored schedules of a queue, as the URL says. */
 export function schedulesView(page: Page): View {
-  return pollingView(page, async (root) => {
-    const { schedules, more } = await call<SchedulesAnswer>("schedules");
+  const [, name] = page.route.path;
+  return name ? queueSchedulesView(page, { kind: "jobs", name }) : listView(page);
+}
+
+/** Lists the schedules of `schedule()` with their last result and next time, and the queues that have their own. */
+function listView(page: Page): View {
+  const view = pollingView(page, async (root) => {
+    const [{ schedules, more }, queues] = await Promise.all([
+      call<SchedulesAnswer>("schedules"),
+      call<SchedulingQueue[]>("scheduling-queues"),
+    ]);
+    const stored = queues.length > 0 && queueSection(queues);
     if (schedules.length === 0 && !more) {
       const text = "This page lists schedules.";
-      update(root, emptyState("Nothing is scheduled", element("p", {}, text)));
+      update(root, stored || emptyState("Nothing is scheduled", element("p", {}, text)));
       return;
     }
     const names = ["Schedule", "Times", "Last run", "Scheduled for", "Skipped", "Next", ""];
@@ -26,8 +39,24 @@ export function schedulesView(page: Page): View {
         "rows schedules",
       ),
       more ? element("p", { class: "note" }, "The list is truncated.") : "",
+      stored,
     );
   });
+  view.root.className = "stack";
+  return view;
+}
+
+function queueSection(queues: readonly SchedulingQueue[]): HTMLElement {
+  const title = "Stored in queues";
+  const lines = queues.map((queue) =>
+    element("p", {}, schedulesLink(queue), " in ", queueLink({ ...queue, kind: "jobs" })),
+  );
+  return element(
+    "section",
+    { class: "card", "aria-label": title, "data-key": "queues" },
+    element("h2", {}, title),
+    ...lines,
+  );
 }
 
 function scheduleRow(entry: ScheduleEntry, page: Page): HTMLElement {

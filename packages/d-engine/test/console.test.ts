@@ -203,6 +203,10 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   "send-signal": ["root", { ...job, signal: "go", value: "" }],
   "post-message": ["root", { ...job, value: "" }],
   "retry-from-step": ["root", { ...job, fromStep: "a" }],
+  "scheduling-queues": ["user", {}],
+  "queue-schedules": ["root", job],
+  "pause-schedule": ["root", job],
+  "remove-schedule": ["root", job],
   "run-schedule": ["root", { name: "none" }],
   put: ["keys", { key, value: key, modRevision: 0 }],
   delete: ["keys", { key, modRevision: 1 }],
@@ -286,6 +290,7 @@ describe("the console with authentication", () => {
     await auth.grantPermission("bob", "read", { prefix: "_coordination/jobs/readable/" });
     const jobs = queue(leader.client(), "readable");
     await jobs.add(null, { id: "a" });
+    await jobs.schedule("a", "0 0 1 1 *", null);
     const fields = {
       name: "readable",
       id: "a",
@@ -298,9 +303,11 @@ describe("the console with authentication", () => {
     const call = (path: string) =>
       consoleCall(leader.adminAddress, path, fields, tokens.get("bob"));
     expect((await call("job")).body).toMatchObject({ job: { reason: { kind: "no-worker" } } });
-    for (const path of ["job-output", "queue-failures", "search-jobs"])
+    for (const path of ["job-output", "queue-failures", "search-jobs", "queue-schedules"])
       expect((await call(path)).status, path).toBe(200);
-    for (const path of ["cancel-job", "remove-jobs", "pause-queue", "send-signal", "post-message"])
+    expect((await call("scheduling-queues")).body).toEqual([]);
+    const changes = ["cancel-job", "remove-jobs", "pause-queue", "send-signal", "post-message"];
+    for (const path of [...changes, "pause-schedule", "remove-schedule"])
       expect((await call(path)).body, path).toMatchObject({
         code: "PERMISSION_DENIED",
         outcome: "rejected",

@@ -386,6 +386,82 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs (needs Chromium)", (
     await bull.close();
   });
 
+  it("pages through stored schedules, jumps to one, and changes it only after asking", async () => {
+    const jobs = named("digests");
+    const ids = Array.from({ length: 30 }, (_, at) => `c${10 + at}`);
+    await Promise.all(ids.map((id) => jobs.schedule(id, "0 9 1 1 *", { customer: id })));
+    await open("schedules");
+    await link("30 schedules").click();
+    await link("Next page").click();
+    await row("c35").waitFor();
+    expect(await page.locator("tbody tr").count()).toBe(5);
+    const goTo = async (text: string) => {
+      await page.getByRole("searchbox").fill(text);
+      await page.keyboard.press("Enter");
+    };
+    await goTo("c2");
+    await sees('None has the id "c2".');
+    await goTo("c17");
+    await page.locator('tr:first-child[aria-current][data-key="c17"]').waitFor();
+    const opener = (name: string) => row("c17").getByRole("button", { name });
+    await opener("Remove…").click();
+    await button("Back").click();
+    await act(opener("Pause…"), "Pause schedule", "The schedule was paused.");
+    await row("c17").getByText("paused").waitFor();
+    await picture("schedules");
+    await act(opener("Resume…"), "Resume schedule", "The schedule was resumed.");
+    expect((await jobs.getSchedule("c17"))?.isPaused).toBe(false);
+    await act(opener("Remove…"), "Remove schedule", "The schedule was removed.");
+    await sees("29 in all");
+  });
+
+  it("shows missed times, links schedules and their jobs, and shows deadlines and group rates", async () => {
+    const config = { adminListen: "127.0.0.1:0", console: "readOnly" } as const;
+    await using other = await EmbeddedEngine.startInMemory(config);
+    const visit = (hash: string) => page.goto(`http://${other.adminAddress}/#${hash}`);
+    const jobs = queue(other.client(), "tenants");
+    await jobs.configure({ group: { concurrency: 2, rate: { max: 5, perMs: 60_000 } } });
+    await jobs.add(null, { id: "a", delayMs: hourMs, deadline: new Date("2099-01-01") });
+    const id = markup("schedule");
+    await jobs.schedule(id, "* * * * * *", markup("data"), { group: markup("group") });
+    await jobs.schedule("skips", "* * * * * *", null, { graceMs: 1 });
+    await page.route("**/api/queue-schedules", async (route) => {
+      const json = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...json, now: json.now + hourMs } });
+    });
+    await visit("queues");
+    await link("2 schedules").click();
+    await row("skips").getByText("overdue").waitFor();
+    await page.unrouteAll({ behavior: "wait" });
+    await sees(/has been due since .*, and 1 more is due\. The queue has no worker\./);
+    const ran = Promise.withResolvers<string>();
+    await other.skipTime(10_000);
+    work(jobs, (job) => job.schedule?.id === id && ran.resolve(job.id));
+    await jobs.result(await ran.promise);
+    await jobs.pauseSchedule(id);
+    await visit("queues/tenants");
+    await sees("2 jobs at a time, 5 jobs per 1 min");
+    await row("a")
+      .getByText(/^deadline in /)
+      .waitFor();
+    await picture("tenants");
+    await link(shown("schedule")).click();
+    await row("skips")
+      .getByText(/^missed \d{4}-/)
+      .waitFor();
+    expect(await page.locator("tbody button").count()).toBe(0);
+    await picture("schedules-missed");
+    await page.locator("tr[aria-current]").getByRole("link", { name: /UTC$/ }).click();
+    await page
+      .getByRole("region", { name: "Details" })
+      .getByRole("link", { name: shown("schedule") })
+      .waitFor();
+    await visit("queues/tenants/a");
+    await sees("2099-01-01 00:00:00 UTC");
+    // The page must not keep calling an engine that has closed.
+    await page.goto("about:blank");
+  });
+
   it("charts the last hour, and fits a phone", async () => {
     await expect
       .poll(async () => (await named("single").history()).some(({ failed }) => failed))
@@ -401,6 +477,7 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs (needs Chromium)", (
       ["overview", "overview", "attention"],
       ["queue", "queues/backoff", "backing off"],
       ["job", job, "Timeline"],
+      ["schedules", "schedules/digests?from=c36", "29 in all"],
     ] as const) {
       await open(hash);
       await sees(text);

@@ -19,6 +19,7 @@ export { HistoryRecorder } from "./history/history-recorder.js";
 export { readHistory } from "./history/read-history.js";
 export type { HistorySource } from "./history/stored-history.js";
 export { ATTEMPT_OUTCOMES, type QueueTotals, readTotals } from "./history/stored-totals.js";
+export { overdueScheduleReason } from "./inspect/overdue-schedule-reason.js";
 export type {
   FullInspector,
   InspectedDetails,
@@ -56,5 +57,5 @@ export {
   type QueuePair,
 } from "./store/imported-jobs.js";
 export { queueNames } from "./store/queue-names.js";
-export { type QueueSummary, readQueues } from "./store/read-queues.js";
+export { countSchedules, type QueueSummary, readQueues } from "./store/read-queues.js";
 export { outputText } from "./worker/output/output-values.js";

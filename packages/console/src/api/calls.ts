@@ -10,6 +10,7 @@ import { listLeases } from "./leases.js";
 import { listProcesses } from "./processes.js";
 import { QUEUE_CALLS } from "./queue-calls.js";
 import { breakShownLock, runSchedule } from "./recipe-actions.js";
+import { SCHEDULE_CALLS } from "./schedule-calls.js";
 import { openSession, readSession } from "./session.js";
 import { compactStore, readSpace } from "./space.js";
 import { watchKeys } from "./watch.js";
@@ -30,6 +31,7 @@ export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
   ["/api/break-lock", answer("full", breakShownLock)],
   ["/api/schedules", answer("readOnly", (_, { store }) => readScheduleList(store, ""))],
   ...QUEUE_CALLS,
+  ...SCHEDULE_CALLS,
   ["/api/run-schedule", answer("full", runSchedule)],
   ["/api/put", answer("full", putKey)],
   ["/api/delete", answer("full", deleteKey)],

@@ -25,9 +25,9 @@ import { kindsOf, queueOf } from "./queue-fields.js";
 /** The jobs on a page of one state, and in each list of a page that shows all states. */
 const pageJobs = { one: 25, all: 5 };
 /** How much of a value is sent: for a row or a step, and for the page of its job. */
-const valueChars = { row: 300, page: 256 * 1024 };
-/** Job ids and groups have at most 400 bytes. */
-const nameBytesMax = 400;
+export const valueChars = { row: 300, page: 256 * 1024 };
+/** The ids of jobs and schedules, and groups, have at most 400 bytes. */
+export const nameBytesMax = 400;
 
 export async function listAllQueues(_: Fields, { store }: StoreContext): Promise<QueueList> {
   await using client = new StoreClient(store);
@@ -122,7 +122,7 @@ function rowOf(job: InspectedJob, chars: number): JobRow {
   return { ...job, attempts: startedAttempts(job), data, result, progress };
 }
 
-function jsonText(value: unknown, chars: number): JsonText | undefined {
+export function jsonText(value: unknown, chars: number): JsonText | undefined {
   const json = JSON.stringify(value) as string | undefined;
   if (json === undefined || json.length <= chars) return json === undefined ? json : { json };
   return { json: cut(json, chars), wholeChars: json.length };

@@ -15,10 +15,16 @@ const headers = { "content-type": "application/json", "x-d-engine-console": "1" 
 
 const writes: Readonly<Record<string, Call<StoreContext>>> = {
   ...Object.fromEntries(
-    ["pause-queue", "send-signal", "remove-job", "remove-jobs", "put", "compact"].map((path) => [
-      path,
-      STORE_CALLS.get(`/api/${path}`)!,
-    ]),
+    [
+      "pause-queue",
+      "send-signal",
+      "remove-job",
+      "remove-jobs",
+      "pause-schedule",
+      "remove-schedule",
+      "put",
+      "compact",
+    ].map((path) => [path, STORE_CALLS.get(`/api/${path}`)!]),
   ),
   transfer: answer("full", (_, { withAdmin }) => withAdmin((admin) => admin.transferLeadership(1))),
   remove: answer("full", (_, { withAdmin }) => withAdmin((admin) => admin.removeMember(1))),
@@ -28,6 +34,7 @@ const writes: Readonly<Record<string, Call<StoreContext>>> = {
 async function writeAll(level: ConsoleLevel, from: ConsoleLevel) {
   const { client } = await testEngine();
   await queue(client, "mail").add(1, { id: "a" });
+  await queue(client, "mail").schedule("a", "0 0 1 1 *", 1);
   const revision = async () => (await client.range({ prefix: "" })).revision;
   const change = vi.fn(async () => ({}));
   const admin = { compact: change, transferLeadership: change, removeMember: change };

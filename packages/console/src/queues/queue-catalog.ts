@@ -5,12 +5,21 @@ import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { queue } from "@d-engine/jobs";
 import {
+  countSchedules,
   type FullInspector,
   type InspectedState,
+  overdueScheduleReason,
   queueNames,
   WORKERS,
 } from "@d-engine/jobs/internal";
-import type { AnyQueueStatus, Explained, QueueKind, QueueList, QueueRef } from "../queue-types.js";
+import type {
+  AnyQueueStatus,
+  Explained,
+  QueueKind,
+  QueueList,
+  QueueRef,
+  SchedulingQueue,
+} from "../queue-types.js";
 
 export const QUEUE_STATES = {
   jobs: ["waiting", "delayed", "active", "completed", "failed"],
@@ -33,7 +42,18 @@ export async function readQueueStatus(
   ref: QueueRef,
 ): Promise<AnyQueueStatus | undefined> {
   const status = await inspectorOf(client, ref).status();
-  return status && { ...status, ...ref };
+  if (status?.schedules === undefined || status.reason !== undefined)
+    return status && { ...status, ...ref };
+  return { ...status, ...ref, reason: await overdueScheduleReason(client, ref.name) };
+}
+
+/** Finds those of the first queues that have stored schedules, among the ones that the caller may list. */
+export async function readSchedulingQueues(client: EngineClient): Promise<SchedulingQueue[]> {
+  const names = (await namesOf(client, "jobs", QUEUES_LISTED)) ?? [];
+  const queues = await Promise.all(
+    names.map(async (name) => ({ name, schedules: await countSchedules(client, name) })),
+  );
+  return queues.filter(({ schedules }) => schedules > 0);
 }
 
 /** Reads the status of up to `limit` queues of each kind. */

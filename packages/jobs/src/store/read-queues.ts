@@ -42,6 +42,12 @@ export async function readQueues(
   return summaries;
 }
 
+/** Counts the stored schedules of a queue, with one read. */
+export async function countSchedules(client: EngineClient, name: string): Promise<number> {
+  const store = new QueueStore(client, name);
+  return (await store.read({ prefix: store.keys.schedule("") }, { countOnly: true })).count;
+}
+
 export async function summarize(store: QueueStore): Promise<QueueSummary> {
   const [counts, [config], workers, oldestWaitingAt, failures] = await Promise.all([
     countJobs(store),
