@@ -17,7 +17,9 @@ export async function printPages<Page extends Paged>(
 }
 
 interface JsonShape<Page extends Paged> {
-  /** The fields before `entries`, from the first page. There is at least one. */
+  /** The name of the list. @defaultValue "entries" */
+  readonly list?: string;
+  /** The fields before the list, from the first page. There is at least one. */
   head(first: Page): object;
   entry(entry: Page["entries"][number]): object;
   /** The fields that only the last page knows. */
@@ -27,13 +29,13 @@ interface JsonShape<Page extends Paged> {
 /** Like `printPages`, as one JSON object. A failure leaves it open, so that no parser accepts it. */
 export async function printJsonPages<Page extends Paged>(
   pages: AsyncIterable<Page>,
-  { head, entry, tail }: JsonShape<Page>,
+  { list = "entries", head, entry, tail }: JsonShape<Page>,
   io: CliIo,
 ): Promise<void> {
   let end: string | undefined;
   let comma = "";
   for await (const page of paced(pages, io)) {
-    if (end === undefined) io.out(`${JSON.stringify(head(page)).slice(0, -1)},"entries":[`);
+    if (end === undefined) io.out(`${JSON.stringify(head(page)).slice(0, -1)},"${list}":[`);
     for (const one of page.entries) {
       io.out(comma + JSON.stringify(entry(one)));
       comma = ",";

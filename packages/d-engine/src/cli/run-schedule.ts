@@ -3,6 +3,7 @@ import { EngineError } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { visibleLine } from "./printable.js";
+import { hintAtStoredSchedules } from "./queues/stored-schedules-hint.js";
 import { type RemoteOptions, withClient } from "./remote-options.js";
 import { onStopSignal } from "./stop-signals.js";
 
@@ -24,7 +25,10 @@ export function runSchedule(name: string, options: RemoteOptions, io: CliIo): Pr
       const { process } = result;
       const where = process && ` in process ${process.pid} (${process.name}) on ${process.machine}`;
       io.out(`${visibleLine(`started schedule "${name}"${where ?? ""}`)}\n`);
-    } else io.err(`d-engine: ${result.message}`);
+    } else {
+      io.err(`d-engine: ${result.message}`);
+      if (result.reason === "notFound") await hintAtStoredSchedules(client, name, options, io);
+    }
     return result.started ? EXIT.ok : EXIT.negative;
   });
 }

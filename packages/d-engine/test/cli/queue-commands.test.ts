@@ -90,7 +90,15 @@ describe("queue list and show", () => {
   it("keeps names, ids, data and errors from acting on the terminal", async () => {
     await using _ = await troubledQueue(engine.client(), TRICKY, TRICKY);
     const shown = String.raw`<b>"\\\n\u001b[2J\u202e`;
-    const calls = [["list"], ["show", TRICKY], ["show", TRICKY, TRICKY], ["retry", TRICKY, "no"]];
+    await queue(engine.client(), TRICKY).schedule(TRICKY, "0 0 1 1 *", TRICKY, { group: TRICKY });
+    const calls = [
+      ["list"],
+      ["show", TRICKY],
+      ["show", TRICKY, TRICKY],
+      ["retry", TRICKY, "no"],
+      ["schedules", TRICKY],
+      ["schedules", TRICKY, TRICKY],
+    ];
     for (const args of calls) {
       for (const { out, err } of [await run(...args), await run(...args, "--json")]) {
         expect(out + err).toContain(String.raw`\n\u001b[2J\u202e`);
@@ -268,6 +276,15 @@ describe("queue retry, remove, pause and resume", () => {
     ["retry mails failed --all", 2, "either a job id or --all"],
     ["show mails done --state failed", 2, "cannot be used with a job id"],
     ["show mails --state lost", 2, "waiting, delayed"],
+    ["schedules none", 3, 'see "d-engine schedules --data-dir'],
+    ["schedules mails none", 3, 'has no schedule "none"'],
+    ["pause mails --schedule none", 3, 'has no schedule "none"'],
+    ["pause mails --schedule ", 1, "id"],
+    ["remove none --schedule a", 3, 'queue "none" not found'],
+    ["remove mails done --schedule a", 2, "cannot be used with a job id"],
+    ["remove mails --state failed --schedule a", 2, "cannot be used with option '--state"],
+    ["schedules mails a --after b", 2, "cannot be used with a schedule id"],
+    ["schedules pause mails a", 2, "NAME --schedule ID"],
     ["show ", 1, "name"],
   ])("exits `queue %s` with %i", async (args, code, message) => {
     expect(await run(...args.split(" "))).toMatchObject({
@@ -275,6 +292,75 @@ describe("queue retry, remove, pause and resume", () => {
       out: "",
       err: expect.stringContaining(message),
     });
+  });
+});
+
+describe("stored schedules", () => {
+  const yearly = "0 0 1 1 *";
+
+  it("are listed up to a limit, which may take several reads", async () => {
+    const jobs = queue(engine.client(), "paged");
+    for (const id of ["a", "b", "c", "d d"]) await jobs.schedule(id, yearly, "x".repeat(100));
+    const rest = Array.from({ length: 1_000 }, (_, at) => `e${1_000 + at}`);
+    await Promise.all(rest.map((id) => jobs.schedule(id, yearly, null)));
+    const { out, err } = await run("schedules", "paged", "--limit", "4");
+    expect(out).toMatch(/^ID +TIMES +NEXT +DATA\n(\w.* 0 0 1 1 \* \(UTC\) +\d{4}-.*Z +"x+…\n){4}$/);
+    expect(err).toMatch(/continue with --after .d d.$/m);
+    const page = async (...args: string[]) => {
+      const { schedules, ...rest } = await json("schedules", "paged", ...args);
+      return { ids: schedules.map(({ id }: { id: string }) => id), ...rest };
+    };
+    expect(await page("--limit", "3")).toMatchObject({
+      ids: ["a", "b", "c"],
+      more: true,
+      next: "c",
+    });
+    expect(await page("--after", "c", "--limit", "5000")).toMatchObject({
+      ids: ["d d", ...rest],
+      more: false,
+      next: null,
+    });
+    expect((await run("list")).out).toMatch(/SCHEDULES.*\npaged( +0){6}( +-)+ +1004 /s);
+    expect(await json("show", "paged")).toMatchObject({ schedules: 1_004 });
+  });
+
+  it("are shown, paused, resumed and removed without a change to their queue", async () => {
+    const jobs = queue(engine.client(), "digests");
+    await jobs.schedule("ann", yearly, { to: "ann" }, { timezone: "Asia/Tokyo", group: "g" });
+    const change = async (verb: string) => (await run(verb, "digests", "--schedule", "ann")).out;
+    expect(await change("pause")).toBe('paused schedule "ann"\n');
+    expect((await run("schedules", "digests", "ann")).out).toMatch(
+      /^times +0 0 1 1 \* \(Asia\/Tokyo\)\npaused +yes\n.*^data +\{"to":"ann"\}\n$/ms,
+    );
+    expect((await jobs.status())?.isPaused).toBe(false);
+    expect(await json("resume", "digests", "--schedule", "ann")).toEqual({ paused: false });
+    expect(await json("schedules", "digests", "ann")).toEqual({
+      ...{ id: "ann", cron: yearly, timezone: "Asia/Tokyo", missed: "skip", graceMs: 60_000 },
+      ...{ data: { to: "ann" }, group: "g", priority: 0, paused: false, nextAt: time },
+      ...{ lastAt: null, lastJobId: null, missedAt: null },
+    });
+    expect(await change("remove")).toBe('removed schedule "ann"\n');
+    expect((await run("schedules", "digests")).out).toContain("has no stored schedules");
+  });
+
+  it("are named by their jobs, as deadlines and the rate of groups are", async () => {
+    const jobs = queue(engine.client(), "tenants");
+    await jobs.configure({ group: { rate: { max: 1, perMs: 3_600_000 } } });
+    await jobs.schedule("tick", "* * * * * *", null, { group: "g" });
+    const ran = Promise.withResolvers<string>();
+    await using _ = jobs.work(({ id }) => ran.resolve(id));
+    const id = await ran.promise;
+    await jobs.pauseSchedule("tick");
+    await jobs.result(id);
+    await jobs.add(null, { id: "held", group: "g", deadline: new Date("2099-01-01T00:00:00Z") });
+    expect((await run("show", "tenants", id)).out).toMatch(/^schedule +tick, for \d{4}-.*Z$/m);
+    expect((await json("show", "tenants", id)).schedule).toEqual({ id: "tick", at: time });
+    expect((await run("schedules", "tenants", "tick")).out).toMatch(/^last job +\w+, for \d{4}-/m);
+    expect((await run("show", "tenants", "held")).out).toMatch(/^deadline +2099-01-01T00:00:00Z$/m);
+    expect((await json("show", "tenants", "held")).deadline).toBe("2099-01-01T00:00:00Z");
+    expect((await run("show", "tenants")).out).toMatch(
+      /^to fix it +wait, or change the limit.*^limits .* 1 job per 1 h in a group/ms,
+    );
   });
 });
 

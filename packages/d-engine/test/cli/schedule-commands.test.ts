@@ -1,5 +1,6 @@
 import { schedule } from "@d-engine/coordination";
 import { freePort } from "@d-engine/harness";
+import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/index.js";
@@ -41,6 +42,20 @@ it("schedules run without a name is a listing, which shows missed times", async 
   expect((await run("schedules", "run")).out).toMatch(/MISSED.*\nrunaway .* 2020-01-02T03:00:00Z /);
   const { schedules } = JSON.parse((await run("schedules", "run", "--json")).out);
   expect(schedules).toMatchObject([{ missedAt: "2020-01-02T03:00:00Z" }]);
+});
+
+it("schedules points to the schedules of queues if it finds nothing", async () => {
+  expect(await run("schedules", "mails")).toMatchObject({ code: 0, err: "" });
+  for (const name of ["bills", "mails"])
+    await queue(engine.client(), name).schedule("a", "0 0 1 1 *", 1);
+  const hint = `see "d-engine queue schedules mails --endpoints ${engine.address}"`;
+  expect(await run("schedules", "mails")).toMatchObject({
+    code: 0,
+    err: expect.stringContaining(hint),
+  });
+  expect((await run("schedules", "run", "digest")).err).toContain("queue schedules bills");
+  expect((await run("schedules", "pause", "mails", "a")).err).toContain('"d-engine queue --help"');
+  expect((await run("schedules", "runaway")).err).toBe("");
 });
 
 it("locks shows for how long a lock has been held, and marks one that others wait for", async () => {

@@ -34,7 +34,7 @@ Examples:
 
 Times are in UTC. MISSED is the first time since the last run that is over a minute ago and has not run.
 With --data-dir, it also lists the host and its guests. It reads up to 2,000 keys, and says if there are
-more.`;
+more. For the schedules that are stored in a queue, see "d-engine queue schedules".`;
 
 const RUN_HELP = `
 Examples:
@@ -77,6 +77,9 @@ export function addSchedulesCommand(program: Command, io: CliIo, finish: Finish)
     finish("reads", options, () => listSchedules(prefix, options, io));
   const run = addListing(program, "schedules", description, SCHEDULES_HELP)
     .action(list)
+    .showHelpAfterError(
+      '(use --help to see all options; for the schedules of a queue, see "d-engine queue --help")',
+    )
     .command("run")
     .description("start one extra run of a schedule now")
     .usage("[options] <name>")

@@ -27,6 +27,12 @@ import {
   showJob,
   showQueue,
 } from "../queues/show-queues.js";
+import {
+  changeSchedule,
+  listSchedules,
+  type SchedulesOptions,
+  showSchedule,
+} from "../queues/stored-schedules.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
 
 const EXAMPLES = `
@@ -45,16 +51,22 @@ Examples:
   d-engine queue send uploads upload-7 approved '{"by":"ann"}' --data-dir ./data
   d-engine queue remove mails --state completed --data-dir ./data
   d-engine queue pause mails --data-dir ./data
+  d-engine queue schedules mails --data-dir ./data
+  d-engine queue pause mails --schedule digest-ann --data-dir ./data
   d-engine queue remove mails receipt-7 --endpoints 10.0.0.1:9081
 
 list and show say why jobs are not running. TIME is when a job was added, is due, started or finished,
 depending on its state, in UTC. BACKING OFF counts the delayed jobs that wait after a failed attempt; a +
-marks a lower bound. list prints up to 1,000 queues. All commands but output, send and delete also work
-on the queues of the BullMQ backend.
+marks a lower bound. list prints up to 1,000 queues. All commands but output, send, schedules and delete
+also work on the queues of the BullMQ backend.
 
-The exit code is 3 if the queue or job does not exist, or if the job is in the wrong state. A change
-to many jobs exits with 0 even if it finds none, and with 4 if an error interrupts it; run it again for
-the rest.`;
+The exit code is 3 if the queue, job or schedule does not exist, or if the job is in the wrong state. A
+change to many jobs exits with 0 even if it finds none, and with 4 if an error interrupts it; run it
+again for the rest.`;
+
+interface ScheduleOption {
+  readonly schedule?: string;
+}
 
 const YES = [
   "-y, --yes",
@@ -78,27 +90,69 @@ export function addQueueCommand(program: Command, io: CliIo, finish: Finish): vo
     (name: string, options: QueueOptions) =>
       finish("reads", options, () => showHistory(name, options, io)),
   );
+  addSchedules(queue, io, finish);
   addRestarts(queue, io, finish);
   addSend(queue, io, finish);
   addRemovals(queue, io, finish);
   addRemoteOptions(
     queue
       .command("delete")
-      .description("remove all jobs and the settings of a queue; running jobs are canceled")
+      .description("remove all jobs, schedules and settings of a queue; running jobs are canceled")
       .argument("<name>", "name of the queue")
       .option(...YES),
   ).action((name: string, options: RepairOptions) =>
     finish("writes", options, () => repairAll(DELETE, name, options, io)),
   );
-  for (const [verb, description] of [
-    ["pause", "stop all workers from starting jobs; running jobs finish, and jobs can be added"],
-    ["resume", "let the workers of a paused queue start jobs again"],
+  addPauses(queue, io, finish);
+}
+
+function addPauses(queue: Command, io: CliIo, finish: Finish): void {
+  for (const [verb, description, ofSchedule] of [
+    [
+      "pause",
+      "stop all workers from starting jobs; running jobs finish, and jobs can be added",
+      "only stop this stored schedule from adding jobs",
+    ],
+    [
+      "resume",
+      "let the workers of a paused queue start jobs again",
+      "only resume this stored schedule; the times of its pause get no jobs",
+    ],
   ] as const) {
-    addRemoteOptions(subcommand(queue, verb, description)).action(
-      (name: string, options: QueueOptions) =>
-        finish("writes", options, () => setPaused(name, verb === "pause", options, io)),
+    const command = subcommand(queue, verb, description).addOption(scheduleOption(ofSchedule));
+    addRemoteOptions(command).action((name: string, options: QueueOptions & ScheduleOption) =>
+      finish("writes", options, () =>
+        options.schedule === undefined
+          ? setPaused(name, verb === "pause", options, io)
+          : changeSchedule(verb, { name, id: options.schedule }, options, io),
+      ),
     );
   }
+}
+
+function scheduleOption(description: string): Option {
+  return new Option("--schedule <id>", description).conflicts(["bullmq", "state"]);
+}
+
+function addSchedules(queue: Command, io: CliIo, finish: Finish): void {
+  const schedules = queue
+    .command("schedules")
+    .description("list the schedules that queue.schedule() has stored, or print one")
+    .argument("<name>", "name of the queue")
+    .argument("[id]", "schedule id")
+    .option("--limit <count>", "schedules to list", readCount, 100)
+    .option("--after <id>", "list only the schedules whose ids sort after this text")
+    .showHelpAfterError(
+      '(to change a schedule, use "queue pause|resume|remove NAME --schedule ID")',
+    );
+  addRemoteOptions(schedules).action(
+    (name: string, id: string | undefined, options: SchedulesOptions) => {
+      if (id === undefined) return finish("reads", options, () => listSchedules(name, options, io));
+      if (options.after !== undefined || schedules.getOptionValueSource("limit") !== "default")
+        schedules.error("error: --limit and --after cannot be used with a schedule id");
+      return finish("reads", options, () => showSchedule({ name, id }, options, io));
+    },
+  );
 }
 
 /** Adds a command that works on either kind of queue. */
@@ -287,14 +341,27 @@ function addRemovals(queue: Command, io: CliIo, finish: Finish): void {
       .argument("[id]", "job id")
       .addOption(new Option("--state <state>", `${verb} every job in this state`).choices(states))
       .option(...YES);
+    if (verb === "remove")
+      command.addOption(
+        scheduleOption("remove this stored schedule, but not the jobs it has added"),
+      );
     addRemoteOptions(command).action(
       (
         name: string,
         id: string | undefined,
-        options: RepairOptions & { readonly state?: InspectedState },
+        options: RepairOptions & ScheduleOption & { readonly state?: InspectedState },
       ) => {
+        const { schedule } = options;
+        if (schedule !== undefined) {
+          if (id !== undefined) command.error("error: --schedule cannot be used with a job id");
+          return finish("writes", options, () =>
+            changeSchedule("remove", { name, id: schedule }, options, io),
+          );
+        }
         if ((options.state === undefined) === (id === undefined))
-          command.error("error: give either a job id or --state");
+          command.error(
+            `error: give either a job id or --state${verb === "remove" ? ", or --schedule" : ""}`,
+          );
         const repair = removal(verb, options.state);
         return finish("writes", options, () =>
           id === undefined

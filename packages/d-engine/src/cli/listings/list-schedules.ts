@@ -1,6 +1,7 @@
 import { clientStore, readScheduleList, type ScheduleEntry } from "@d-engine/console/internal";
 import type { CliIo } from "../cli-io.js";
 import type { ExitCode } from "../exit-codes.js";
+import { hintAtStoredSchedules } from "../queues/stored-schedules-hint.js";
 import type { RemoteOptions } from "../remote-options.js";
 import { PROCESS_TITLES, printListing, processCells } from "./print-listing.js";
 import { table, timeCell } from "./table.js";
@@ -25,6 +26,8 @@ export function listSchedules(
   return printListing(options, io, async (client) => {
     const { schedules, more } = await readScheduleList(clientStore(client), prefix);
     const rows = schedules.map(rowOf);
+    if (rows.length === 0 && !options.json)
+      await hintAtStoredSchedules(client, prefix, options, io);
     const none = more ? "no schedules among the keys that were read" : "nothing is scheduled";
     const lines = rows.length === 0 ? [none] : table(TITLES, rows);
     return { json: { schedules: schedules.map(jsonSchedule) }, lines, more };

@@ -106,7 +106,8 @@ export async function repairAll(
   options: RepairOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const question = visibleLine(`${repair.verb} all ${repair.kind}s of queue "${name}"?`);
+  const what = repair === DELETE ? "jobs and schedules" : `${repair.kind}s`;
+  const question = visibleLine(`${repair.verb} all ${what} of queue "${name}"?`);
   if (repair.verb !== undefined && !options.yes && canAsk() && !(await confirm(question))) {
     io.err("d-engine: nothing was changed");
     return EXIT.failed;

@@ -40,6 +40,8 @@ export function jsonJob(job: InspectedJob): object {
     runAt: jsonTime(job.runAt),
     startedAt: jsonTime(job.startedAt),
     finishedAt: jsonTime(job.finishedAt),
+    deadline: jsonTime(job.deadline),
+    schedule: job.schedule ? { id: job.schedule.id, at: jsonTime(job.schedule.at) } : null,
     worker: job.worker ?? null,
     error: job.error ?? null,
     result: job.result ?? null,

@@ -26,6 +26,7 @@ export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boole
     String(queue.workerCount),
     queue.isBackingOffPartial ? `${queue.backingOff}+` : String(queue.backingOff || ""),
     timeCell(queue.oldestWaitingAt ?? null),
+    String(queue.schedules ?? ""),
     queue.isPaused ? "yes" : "",
     (withReasons && queue.reason?.message) || "",
   ]);
@@ -34,7 +35,7 @@ export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boole
     ...states.map((state) => state.toUpperCase()),
   ];
   return table(
-    [...titles, "WORKERS", "BACKING OFF", "WAITING SINCE", "PAUSED", "WHY JOBS WAIT"],
+    [...titles, "WORKERS", "BACKING OFF", "WAITING SINCE", "SCHEDULES", "PAUSED", "WHY JOBS WAIT"],
     rows,
   );
 }
@@ -42,11 +43,12 @@ export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boole
 /** Formats why a queue's jobs wait, its limits and its workers. */
 export function queueLines(status: AnyQueueStatus): string[] {
   const { reason, limits, workers, workerCount, counts, backingOff, failedUndos } = status;
-  const { concurrency, rate, groupConcurrency, jobsMax } = limits;
+  const { concurrency, rate, groupConcurrency, groupRate, jobsMax } = limits;
   const all = [
     `concurrency ${concurrency ?? "unlimited"}`,
     `rate ${rate === null ? "unlimited" : rateText(rate)}`,
     ...(groupConcurrency === null ? [] : [`${groupConcurrency} at a time in a group`]),
+    ...(groupRate === undefined ? [] : [`${rateText(groupRate)} in a group`]),
     ...(jobsMax === null ? [] : [counted(jobsMax, "unfinished job")]),
   ];
   const shown = workers.slice(0, workersShown).map((worker) => {
@@ -56,7 +58,7 @@ export function queueLines(status: AnyQueueStatus): string[] {
   const more = workerCount > shown.length ? `and ${workerCount - shown.length} more` : undefined;
   return fieldLines([
     ["why", reason?.message],
-    ["to fix it", reason && REMEDIES[reason.kind]],
+    ["to fix it", reason && (reason.groupLimit === "rate" ? changeLimit : REMEDIES[reason.kind])],
     [
       "failures",
       counts.failed || backingOff ? 'run "d-engine queue failures" to see their causes' : "",
@@ -67,6 +69,7 @@ export function queueLines(status: AnyQueueStatus): string[] {
         ? `${counted(failedUndos, "job has", "jobs have")} a failed undo; retry continues it`
         : "",
     ],
+    ["schedules", status.schedules ? 'run "d-engine queue schedules" to list them' : ""],
     ["longest run", longestRunText(status)],
     ["limits", all.join(", ")],
     ...shown,
@@ -94,6 +97,7 @@ export function jsonQueue(status: AnyQueueStatus): object {
   } = status;
   return {
     ...{ name, paused: isPaused, counts, workers: workerCount, workerList: workers, limits },
+    schedules: status.schedules ?? 0,
     backingOff: status.backingOff,
     backingOffPartial: status.isBackingOffPartial ?? false,
     longestRunning:
