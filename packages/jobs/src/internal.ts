@@ -19,7 +19,6 @@ export { HistoryRecorder } from "./history/history-recorder.js";
 export { readHistory } from "./history/read-history.js";
 export type { HistorySource } from "./history/stored-history.js";
 export { ATTEMPT_OUTCOMES, type QueueTotals, readTotals } from "./history/stored-totals.js";
-export { overdueScheduleReason } from "./inspect/overdue-schedule-reason.js";
 export type {
   FullInspector,
   InspectedDetails,

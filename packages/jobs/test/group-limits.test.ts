@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ExchangeSupport } from "../src/core/exchanges.js";
 import type { Job } from "../src/index.js";
 import { Claimer } from "../src/worker/claimer.js";
-import { gate } from "./engine-bed.js";
+import { gate, testQueue } from "./engine-bed.js";
 import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.js";
 
 const jobMs = 2_000;
@@ -258,3 +258,14 @@ describe("group.rate", () => {
     }),
   );
 });
+
+it.for([{ concurrency: 2 }, { concurrency: 2, rate: { max: 1, perMs: 60_000 } }])(
+  "adds jobs of 1,000 groups at once, with the limits %j",
+  async (group) => {
+    const { jobs } = await testQueue();
+    await jobs.configure({ group });
+    await jobs.addMany(numbers(1_000).map((data) => ({ data, group: `g${data}` })));
+    const worker = jobs.work(() => undefined, { concurrency: 100 });
+    await expect.poll(() => worker.stats.completed, { timeout: 20_000 }).toBe(1_000);
+  },
+);

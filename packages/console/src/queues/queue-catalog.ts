@@ -8,7 +8,6 @@ import {
   countSchedules,
   type FullInspector,
   type InspectedState,
-  overdueScheduleReason,
   queueNames,
   WORKERS,
 } from "@d-engine/jobs/internal";
@@ -42,9 +41,7 @@ export async function readQueueStatus(
   ref: QueueRef,
 ): Promise<AnyQueueStatus | undefined> {
   const status = await inspectorOf(client, ref).status();
-  if (status?.schedules === undefined || status.reason !== undefined)
-    return status && { ...status, ...ref };
-  return { ...status, ...ref, reason: await overdueScheduleReason(client, ref.name) };
+  return status && { ...status, ...ref };
 }
 
 /** Finds those of the first queues that have stored schedules, among the ones that the caller may list. */

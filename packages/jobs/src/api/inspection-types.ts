@@ -123,7 +123,7 @@ export interface QueueStatus<State extends string = JobState> {
   readonly lastFailedAt: number | undefined;
   /** How many of the failed jobs could not undo their steps. Set only if there are any. */
   readonly failedUndos?: number;
-  /** Why the next job does not start. `undefined` if no job is waiting or overdue. */
+  /** Why the next job does not start. `undefined` if no job is waiting, and no job or schedule is overdue. */
   readonly reason: JobReason | undefined;
 }
 

@@ -14,6 +14,7 @@ import {
 } from "../store/read-jobs.js";
 import { summarize } from "../store/read-queues.js";
 import { Explainer } from "./explainer.js";
+import { overdueScheduleReason } from "./overdue-schedule-reason.js";
 import { startedAttempts } from "./queue-inspector.js";
 import { readCapacity } from "./read-capacity.js";
 import { readLongestRunning } from "./read-longest-running.js";
@@ -44,7 +45,9 @@ export async function readStatus(store: QueueStore): Promise<QueueStatus | undef
     ...(longestRunning && { longestRunning }),
     ...(schedules > 0 && { schedules }),
     limits: { concurrency, rate, groupConcurrency, ...(groupRate && { groupRate }), jobsMax },
-    reason: await new Explainer(store, capacity).ofQueue(),
+    reason:
+      (await new Explainer(store, capacity).ofQueue()) ??
+      (schedules > 0 ? await overdueScheduleReason(store, capacity) : undefined),
   };
 }
 

@@ -1,21 +1,18 @@
-import type { EngineClient } from "@d-engine/client";
 import type { JobReason } from "../api/job-types.js";
 import { numberAt, sortable } from "../core/sortable.js";
 import { type Entry, parse, textOf } from "../store/job-record.js";
 import { knowsDeadlines } from "../store/older-workers.js";
-import { QueueStore } from "../store/queue-store.js";
-import { readCapacity } from "./read-capacity.js";
-import { capacityReason, timeText } from "./reasons.js";
+import type { QueueStore } from "../store/queue-store.js";
+import { type Capacity, capacityReason, timeText } from "./reasons.js";
 
 /**
  * Explains the stored schedules that are due while no worker can add their jobs, or resolves to
  * `undefined`. It takes one read if none is due, however many there are.
  */
 export async function overdueScheduleReason(
-  client: EngineClient,
-  name: string,
+  store: QueueStore,
+  capacity: Capacity,
 ): Promise<JobReason | undefined> {
-  const store = new QueueStore(client, name);
   const start = store.keys.due("schedule");
   const end = start + sortable(store.now() + 1);
   const { entries, count } = await store.read({ start, end }, { limit: 1 });
@@ -31,6 +28,6 @@ export async function overdueScheduleReason(
     const need = "Stored schedules need a worker of 0.6.0 or later";
     return { kind: "no-worker", message: `${due} ${need}, but the queue has only older ones.` };
   }
-  const reason = capacityReason({ ...(await readCapacity(store)), workerCount: 0 });
+  const reason = capacityReason({ ...capacity, workerCount: 0 });
   return { ...reason, message: `${due} ${reason.message}` };
 }

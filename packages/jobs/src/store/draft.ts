@@ -42,6 +42,7 @@ export class Draft {
   readonly writes = new Map<string, Write>();
   readonly #nested: TxnStep[] = [];
   readonly #cleared: string[] = [];
+  #omitted: string | undefined;
 
   constructor(conditions: readonly TxnCondition[] = []) {
     this.conditions = [...conditions];
@@ -58,6 +59,11 @@ export class Draft {
 
   delete(key: string): void {
     this.writes.set(key, { kind: "delete", keys: key });
+  }
+
+  /** In a branch of `choose`, cancels the earlier write of one key. */
+  omit(key: string): void {
+    this.#omitted = key;
   }
 
   /** Puts a value, or deletes the key if there is none. */
@@ -88,12 +94,13 @@ export class Draft {
   choose(branches: readonly Draft[]): void {
     const otherwise: Write[] = [];
     for (const branch of branches) {
-      for (const key of branch.writes.keys()) {
-        const earlier = this.writes.get(key);
-        if (earlier === undefined) continue;
+      for (const key of [branch.#omitted, ...branch.writes.keys()]) {
+        const earlier = key === undefined ? undefined : this.writes.get(key);
+        if (key === undefined || earlier === undefined) continue;
         this.writes.delete(key);
         otherwise.push(earlier);
-        for (const { writes } of branches) if (!writes.has(key)) writes.set(key, earlier);
+        for (const other of branches)
+          if (other.#omitted !== key && !other.writes.has(key)) other.writes.set(key, earlier);
       }
     }
     let rest: TxnStep[] = otherwise;

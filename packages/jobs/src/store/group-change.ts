@@ -70,12 +70,15 @@ export class GroupChange {
 
   /**
    * Completes the draft. With `mayDefer`, a change to the front of the group does not fail the commit, but
-   * leaves the admission to the committing worker.
+   * leaves the admission to the committing worker. `isBulk` says that the transaction has many groups.
    */
-  seal(basis: Basis, mayDefer: boolean): Promise<void> | undefined {
-    if (this.#mustAdvance) return this.#admitIfDue(basis, mayDefer);
+  seal(basis: Basis, how: { mayDefer: boolean; isBulk: boolean }): Promise<void> | undefined {
+    if (this.#mustAdvance) return this.#admitIfDue(basis, how.mayDefer);
     const [first] = this.#arrivals;
-    if (first !== undefined) this.#admitIfIdle(basis, first);
+    if (first === undefined) return undefined;
+    // All the branches for a thousand groups would exceed the operations of a transaction.
+    if (how.isBulk && basis.config.groupRate) this.#defer(this.#draft, basis, this.#store.now());
+    else this.#admitIfIdle(basis, first);
     return undefined;
   }
 
@@ -85,19 +88,21 @@ export class GroupChange {
     const { groupConcurrency, groupRate } = basis.config;
     const slots = { prefix: keys.slots(this.#group) };
     const isFirst: TxnCondition = { key: { prefix: keys.standby(this.#group) }, count: 0 };
-    // The group's `next` job has a slot too.
-    const branches = [this.#admission(basis, job, [isFirst, { key: slots, count: 0 }])];
+    const isOpen: TxnCondition[] = [isFirst, { key: slots, count: { less: groupConcurrency } }];
+    const branches: Draft[] = [];
+    // With a single slot, the group's `next` or starting job would have it.
     if (groupConcurrency > 1) {
+      isOpen.push({ key: keys.next(this.#group), exists: false });
+      const starting = keys.starting(this.#group);
       branches.push(
-        this.#admission(basis, job, [
-          isFirst,
-          { key: slots, count: { less: groupConcurrency } },
-          { key: keys.next(this.#group), exists: false },
-          { key: keys.starting(this.#group), exists: false },
+        new Draft([
+          { key: starting, exists: true },
+          { key: slots, count: { greater: 0 } },
         ]),
       );
     }
-    if (groupRate) branches.push(this.#deferral(basis, [isFirst], this.#store.now()));
+    branches.push(this.#admission(basis, job, isOpen));
+    if (groupRate) branches.push(this.#defer(new Draft([isFirst]), basis, this.#store.now()));
     this.#draft.choose(branches);
   }
 
@@ -124,7 +129,7 @@ export class GroupChange {
     else if (retryAt === undefined)
       branches.push(this.#admission(basis, head, mayDefer ? [...isOpen, ...isHead] : isOpen));
     if (mayDefer || (groupRate && head))
-      branches.push(this.#deferral(basis, isOpen, retryAt ?? store.now()));
+      branches.push(this.#defer(new Draft(isOpen), basis, retryAt ?? store.now()));
     if (mayDefer || head !== undefined) this.#draft.choose(branches);
   }
 
@@ -178,7 +183,8 @@ export class GroupChange {
       const permits = { prefix: keys.groupPermits(this.#group) };
       branch.require({ key: permits, count: { less: config.groupRate.max } });
     }
-    branch.delete(job.key);
+    if (job === this.#arrivals[0]) branch.omit(job.key);
+    else branch.delete(job.key);
     branch.put(key, JSON.stringify(job.entry));
     branch.put(keys.slots(this.#group) + id, "");
     branch.put(keys.next(this.#group), JSON.stringify(next));
@@ -187,9 +193,8 @@ export class GroupChange {
   }
 
   /** Asks a worker to admit the group's next job at `time`. Without a rate limit, that is the committing one. */
-  #deferral({ config }: Basis, conditions: TxnCondition[], time: number): Draft {
+  #defer(branch: Draft, { config }: Basis, time: number): Draft {
     const { keys, clock } = this.#store;
-    const branch = new Draft(conditions);
     const due = { time, name: newOrder(clock, 0), value: { group: this.#group } };
     putDue(branch, keys, "group", due, config.groupRate ? this.#draft : null);
     return branch;

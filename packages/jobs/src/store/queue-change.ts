@@ -43,6 +43,7 @@ import { indexFor } from "./queue-keys.js";
 import { retryDelayMs } from "./retry-delay.js";
 import { causeOfUndoing, FAILED_UNDO_OFFSET, isUndoing, withUndoFailure } from "./undoing.js";
 
+const bulkGroupsMin = 200;
 const notDelayed = { runAt: undefined, waits: undefined, pause: undefined, isThrottled: undefined };
 
 type Failure = Extract<Outcome, { kind: "failed" | "crashed" }>;
@@ -537,7 +538,8 @@ export class QueueChange {
     this.#hasRanges = this.draft.hasRanges;
     if (this.#groups.size === 0) return;
     const basis = await this.basis();
-    await Promise.all([...this.#groups.values()].map((one) => one.seal(basis, this.mayDefer)));
+    const how = { mayDefer: this.mayDefer, isBulk: this.#groups.size > bulkGroupsMin };
+    await Promise.all([...this.#groups.values()].map((one) => one.seal(basis, how)));
   }
 
   /** Adds the keys of the sealed change to `footprint`. Returns false if single keys cannot describe it. */
