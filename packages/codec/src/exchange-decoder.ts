@@ -10,7 +10,9 @@ import {
   type ExchangeWrite,
 } from "./exchange.js";
 import { keyToString } from "./key-string.js";
+import type { TxnCounts } from "./kv-txn-decoder.js";
 import type { Reader } from "./reader.js";
+import { ITEM_FIELDS_MAX } from "./request-limits.js";
 import { newerVersion, refuseUnknownField } from "./unknown-field.js";
 
 /** A message that is being decoded, whose lists can grow. */
@@ -34,17 +36,24 @@ export function newExchange(): ExchangeDraft {
   };
 }
 
-export function readExchange(reader: Reader, exchange: ExchangeDraft): void {
+/** With `counts`, its changes, conditions and writes count like the parts of a transaction. */
+export function readExchange(reader: Reader, exchange: ExchangeDraft, counts?: TxnCounts): void {
   while (reader.position < reader.limit) {
     const tag = reader.tag("Exchange");
     if (tag === 0x08) exchange.waitMs = reader.uint64("Exchange.wait_ms");
     else if (tag === 0x12) exchange.prefix = readText(reader, "Exchange.prefix");
-    else if (tag === 0x1a) exchange.conditions.push(readCondition(reader));
-    else if (tag === 0x22) exchange.changes.push(readChange(reader));
+    else if (tag === 0x1a) exchange.conditions.push(readCondition(reader, counts));
+    else if (tag === 0x22) exchange.changes.push(readChange(reader, counts));
     else if (tag === 0x2a) exchange.trims.push(readTrim(reader));
     else if (tag === 0x32) exchange.take = readTake(reader, exchange.take as Open<ExchangeTake>);
     else refuseUnknownField(reader, "Exchange", tag, tag >>> 3 <= 6);
   }
+}
+
+function countItem(reader: Reader, counts: TxnCounts | undefined, isCondition: boolean): void {
+  if (counts === undefined) return;
+  counts.add(isCondition);
+  reader.allowFields(ITEM_FIELDS_MAX);
 }
 
 /** Reads a bytes field as a string of one character per byte. */
@@ -54,7 +63,8 @@ export function readText(reader: Reader, field: string): string {
   return keyToString(reader.bytes, reader.position - length, reader.position);
 }
 
-function readCondition(reader: Reader): ExchangeCondition {
+function readCondition(reader: Reader, counts?: TxnCounts): ExchangeCondition {
+  countItem(reader, counts, true);
   const outer = reader.enter("Exchange.Condition");
   const condition = { key: "", rangeEnd: "", number: 0 };
   while (reader.position < reader.limit) {
@@ -68,13 +78,14 @@ function readCondition(reader: Reader): ExchangeCondition {
   return condition;
 }
 
-function readChange(reader: Reader): ExchangeChange {
+function readChange(reader: Reader, counts: TxnCounts | undefined): ExchangeChange {
+  countItem(reader, counts, false);
   const outer = reader.enter("Exchange.Change");
   const change: Open<ExchangeChange> = { conditions: [], writes: [], hasRevision: false };
   while (reader.position < reader.limit) {
     const tag = reader.tag("Exchange.Change");
-    if (tag === 0x0a) change.conditions.push(readCondition(reader));
-    else if (tag === 0x12) change.writes.push(readWrite(reader));
+    if (tag === 0x0a) change.conditions.push(readCondition(reader, counts));
+    else if (tag === 0x12) change.writes.push(readWrite(reader, counts));
     else if (tag === 0x18) change.hasRevision = reader.flag("Exchange.Change.has_revision");
     else refuseUnknownField(reader, "Exchange.Change", tag, tag >>> 3 <= 3);
   }
@@ -82,7 +93,8 @@ function readChange(reader: Reader): ExchangeChange {
   return change;
 }
 
-function readWrite(reader: Reader): ExchangeWrite {
+function readWrite(reader: Reader, counts: TxnCounts | undefined): ExchangeWrite {
+  countItem(reader, counts, false);
   const outer = reader.enter("Exchange.Write");
   const write: Draft<ExchangeWrite> = { key: "", value: undefined, ttlMs: 0 };
   while (reader.position < reader.limit) {

@@ -168,7 +168,7 @@ function readMember(reader: Reader, command: CommandDraft, counts?: TxnCounts): 
       readAuthChange(reader, command);
       return;
     case "exchange":
-      readExchange(reader, command);
+      readExchange(reader, command, counts);
       return;
     case "add":
       readAdd(reader, command);

@@ -108,8 +108,8 @@ export async function transactWith<T>(
         const attempt = new Attempt(client, bounds, turn, attempts === 1);
         const done = await runAttempt(attempt, work, signal, attempts === 1 ? carrier : undefined);
         if (done !== undefined) return done.result;
-        // This member may just have lagged, which is no reason to wait or to give up.
-        if (attempt.isUnconfirmed) continue;
+        // This member may just have lagged, or a carrier have held the commit. Neither is a reason to wait.
+        if (attempt.isUnconfirmed || (attempts === 1 && carrier !== undefined)) continue;
         const ceiling = turn.retryNow
           ? 0
           : Math.min(ceilingMs.max, ceilingMs.first * 2 ** delays++);

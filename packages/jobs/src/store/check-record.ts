@@ -41,7 +41,8 @@ function brokenRule(record: JobRecord): string | undefined {
   if (record.waits !== undefined && state !== "delayed") return "it has waits, but is not delayed";
   const isExtended =
     (record.waits ?? record.dedupe ?? record.parent ?? record.brood ?? record.undo) !== undefined;
-  if (isExtended && record.version !== EXTENDED) return "its version hides nothing from 0.3.0";
+  if (isExtended && record.version !== EXTENDED && state !== "completed")
+    return "its version hides nothing from 0.3.0";
   const isHeldBack = state === "waiting" && group !== undefined && !hasSlot;
   if (isHeldBack !== key.startsWith("open/standby/")) return "it is out of line in its group";
   return undefined;

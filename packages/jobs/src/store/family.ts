@@ -14,7 +14,7 @@
 
 import type { JobError } from "../api/job-types.js";
 import { sortable } from "../core/sortable.js";
-import type { StoredJob } from "./job-record.js";
+import { type StoredJob, textOf } from "./job-record.js";
 import type { Departure, QueueChange } from "./queue-change.js";
 import { type Family, isRetained, retainJournal } from "./retained-journals.js";
 
@@ -95,11 +95,11 @@ export async function reportToParent(
   const { id, brood: familyId, step } = children[0]!.record.parent!;
   const prefix = store.keys.children(familyId, step);
   const places = children.map(({ record }) => sortable(record.parent!.index));
-  const [open, values] = await Promise.all([
-    store.read({ prefix }, { countOnly: true }),
-    change.values([store.keys.orphans + familyId, ...places.map((place) => prefix + place)]),
+  const [open, orphans, entries] = await Promise.all([
+    store.read({ prefix }, { order: "descending", limit: 1, keysOnly: true }),
+    change.value<Orphans>(store.keys.orphans + familyId),
+    readOpenChildren(change, prefix, places),
   ]);
-  const [orphans, ...entries] = values as [Orphans | undefined, ...(OpenChild | undefined)[]];
   const ended: Departure[] = [];
   for (const [at, child] of children.entries()) {
     const [entry, resultKey] = [entries[at], store.keys.results(id, step) + places[at]];
@@ -127,7 +127,12 @@ export async function reportToParent(
   await Promise.all(ended.map((child) => retainJournal(family, child)));
   // Only the last children of a step conflict with each other.
   const isLast = open.count <= reported;
-  draft.require({ key: { prefix }, count: isLast ? reported : { greater: reported } });
+  const [last] = open.entries;
+  if (isLast) draft.require({ key: { prefix }, count: { less: reported + 1 } });
+  else if (draft.writes.has(textOf(last!.key)))
+    draft.require({ key: { prefix }, count: { greater: reported } });
+  // An exchange can test this, which also shows that a child is left.
+  else draft.require({ key: textOf(last!.key), modRevision: last!.modRevision });
   const parent = isLast ? await change.load(id) : undefined;
   const wait = parent?.record.waits?.find(({ kind, name }) => kind === "children" && name === step);
   if (wait === undefined) return;
@@ -135,6 +140,20 @@ export async function reportToParent(
   if (wait.isJoined && haveCompleted && (await haveOthersWork(change, familyId)))
     await wakeLater(change, parent!);
   else change.promote(parent!);
+}
+
+/** Children that end together are usually close to each other, so that one read covers them. */
+async function readOpenChildren(change: QueueChange, prefix: string, places: readonly string[]) {
+  const sorted = places.toSorted();
+  const span = { start: prefix + sorted[0], end: `${prefix + sorted.at(-1)}\u0000` };
+  const { entries } = await change.store.read(span, { limit: 4 * places.length });
+  const keys = places.map((place) => prefix + place);
+  const wanted = new Set(keys);
+  for (const entry of entries) {
+    const key = textOf(entry.key);
+    if (wanted.has(key)) change.remember(key, entry);
+  }
+  return await Promise.all(keys.map((key) => change.value<OpenChild>(key)));
 }
 
 function wasCanceled({ record }: Departure): boolean {

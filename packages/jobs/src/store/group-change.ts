@@ -122,15 +122,21 @@ export class GroupChange {
     if (groupConcurrency > 1 && !this.#isNextRemoved)
       isOpen.push({ key: keys.next(this.#group), exists: false });
     if (hasStarted !== undefined) isOpen.push(hasStarted);
-    if (!mayDefer) this.#draft.require(...isHead);
-    const branches: Draft[] = [];
+    // Adds race with the end of a group's last job, but only a job beside this one competes for the next.
+    const defers = mayDefer && (head === undefined || groupConcurrency > 1);
+    if (!defers) this.#draft.require(...isHead);
     const retryAt = head && rateUse?.retryAt;
-    if (head === undefined) branches.push(new Draft(isHead));
-    else if (retryAt === undefined)
-      branches.push(this.#admission(basis, head, mayDefer ? [...isOpen, ...isHead] : isOpen));
-    if (mayDefer || (groupRate && head))
-      branches.push(this.#defer(new Draft(isOpen), basis, retryAt ?? store.now()));
-    if (mayDefer || head !== undefined) this.#draft.choose(branches);
+    const branches: Draft[] = [];
+    if (head !== undefined && retryAt === undefined)
+      branches.push(this.#admission(basis, head, defers ? [...isOpen, ...isHead] : isOpen));
+    else if (head === undefined && defers) branches.push(new Draft(isHead));
+    if (defers || (groupRate && head)) {
+      const deferral = this.#defer(new Draft(isOpen), basis, retryAt ?? store.now());
+      // An exchange tells alternatives by their common key.
+      for (const key of deferral.writes.keys()) branches[0]?.delete(key);
+      branches.push(deferral);
+    }
+    this.#draft.choose(branches);
   }
 
   /** Finds the first job on standby, and the conditions under which it still is. */

@@ -1,3 +1,4 @@
+import type { KeyRecord } from "@d-engine/client";
 import type { Footprint } from "@d-engine/coordination/internal";
 import { assertNever, invariant } from "@d-engine/core";
 import type { JobError } from "../api/job-types.js";
@@ -23,6 +24,7 @@ import {
   isSuspect,
   type JobRecord,
   type NextEntry,
+  PLAIN,
   parse,
   parseRecord,
   recordJson,
@@ -79,6 +81,7 @@ export class QueueChange {
   readonly #groups = new Map<string, GroupChange>();
   /** The jobs that have been loaded, as this change has left them. */
   #jobs: Map<string, StoredJob | undefined> | undefined;
+  #bare: Set<string> | undefined;
   #values: Map<string, Promise<string | undefined>> | undefined;
   #reading: Promise<Basis> | undefined;
   #basis: Basis | undefined;
@@ -117,16 +120,16 @@ export class QueueChange {
     await this.basis();
   }
 
-  /** Takes an active job from its worker instead of reading it. The commit checks that nobody has changed it. */
-  assumeJob(job: ClaimedJob): void {
-    const { id, record, claim } = job;
-    const { keys } = this.store;
+  /**
+   * Takes an active job from its worker instead of reading it. The commit checks that nobody has changed it.
+   * `isBare` says that no attempt has stored a step, output or progress.
+   */
+  assumeJob(job: ClaimedJob, isBare: boolean): void {
+    if (isBare && job.record.version === EXTENDED)
+      this.#bare = (this.#bare ?? new Set()).add(job.id);
     this.#jobs ??= new Map();
-    this.#jobs.set(id, job);
-    this.draft.require({ key: keys.active(id), modRevision: claim.token });
-    // A retry of its parent changes only the record of a child.
-    if (record.parent !== undefined)
-      this.draft.require({ key: keys.job(id), modRevision: { less: claim.token } });
+    this.#jobs.set(job.id, job);
+    this.draft.require({ key: this.store.keys.active(job.id), modRevision: job.claim.token });
   }
 
   /** Reads a job as this change has left it, and makes the commit depend on what it was before. */
@@ -176,20 +179,12 @@ export class QueueChange {
     return text === undefined ? undefined : parse<Value>(Buffer.from(text));
   }
 
-  /** Like `value` for several keys, with one read. Their values become part of the commit, so they must be short. */
-  values<Value>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+  /** Lets `value` return a key that the caller has read. */
+  remember(key: string, stored: Pick<KeyRecord, "value" | "modRevision"> | undefined): void {
     this.#values ??= new Map();
-    const known = this.#values;
-    const unread = keys.filter((key) => !known.has(key) && !this.draft.writes.has(key));
-    const reading = unread.length > 0 ? this.store.values(unread) : undefined;
-    for (const [at, key] of unread.entries()) {
-      const text = reading!.then(({ [at]: value }) => {
-        this.draft.require(value === undefined ? { key, exists: false } : { key, value });
-        return value && textOf(value);
-      });
-      known.set(key, text);
-    }
-    return Promise.all(keys.map((key) => this.value<Value>(key)));
+    if (this.#values.has(key) || this.draft.writes.has(key)) return;
+    this.draft.require({ key, modRevision: stored?.modRevision ?? 0 });
+    this.#values.set(key, Promise.resolve(stored && textOf(stored.value)));
   }
 
   async #readValue(key: string): Promise<string | undefined> {
@@ -324,7 +319,7 @@ export class QueueChange {
       case "completed": {
         const { result, isDropped: isResultDropped } = outcome;
         const completed = changed(record, { result, isResultDropped, undo: undefined });
-        return this.#finish(id, completed, "completed");
+        return this.#finish(id, completed, "completed", this.#bare?.has(id));
       }
       case "undone":
         if (record.undo!.isCanceled) return this.#erase(id, record);
@@ -611,9 +606,12 @@ export class QueueChange {
       this.group(record.group!).started(id);
   }
 
-  #finish(id: string, record: JobRecord, state: "completed" | "failed"): void {
+  /** A job without a journal becomes `PLAIN`, which lets an exchange trim it. */
+  #finish(id: string, record: JobRecord, state: "completed" | "failed", isBare = false): void {
     const finishedAt = this.store.now();
+    if (isBare) this.draft.require({ key: { prefix: this.store.keys.steps(id) }, count: 0 });
     const finished = changed(record, {
+      version: isBare ? PLAIN : record.version,
       state,
       finishedAt,
       hasSlot: undefined,

@@ -101,7 +101,11 @@ export async function endTogether<Data>(
 
 function assume<Data>(change: QueueChange, basis: Basis, all: readonly RunningJob<Data>[]): void {
   change.assumeBasis(basis);
-  for (const running of all) if (running.knowsJob) change.assumeJob(running.claim.job);
+  for (const running of all) {
+    // A commit with the user's writes must be free of ranges to be merged.
+    const isBare = running.hasStoredNothing && running.writes.length === 0;
+    if (running.knowsJob) change.assumeJob(running.claim.job, isBare);
+  }
 }
 
 function newProgress(): Progress {

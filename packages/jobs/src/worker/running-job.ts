@@ -214,6 +214,11 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     return !this.#isStopped && this.outcome?.kind !== "crashed" && !this.claim.job.record.hasMail;
   }
 
+  /** Whether this is the job's first run, and it has stored no step, output or progress. */
+  get hasStoredNothing(): boolean {
+    return !this.isResumed && this.#steps === undefined && this.#progress === undefined;
+  }
+
   /** Whether recording the outcome changes only the job's own keys, and needs no read. */
   get endsPlainly(): boolean {
     const outcome = this.outcome!;

@@ -1,9 +1,14 @@
+import { type AbstractKvClient, exchange } from "@d-engine/client/internal";
 import { type Carrier, sendCommits, type UnsentCommit } from "@d-engine/coordination/internal";
+import { invariant } from "@d-engine/core";
+import { ExchangeSupport } from "../core/exchanges.js";
 import type { Basis } from "../store/draft.js";
 import type { QueueChange } from "../store/queue-change.js";
+import { queuesRoot } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
 import { countSharable } from "./claims.js";
+import { commitAsExchange } from "./commit-as-exchange.js";
 import { type Ending, endTogether, type Shortcut } from "./end-attempt.js";
 import type { RunningJob } from "./running-job.js";
 
@@ -50,12 +55,16 @@ export class SharedEnds<Data> {
   /** The starts that a shared transaction has failed to report. */
   readonly #lateStarts: Start[] = [];
   readonly #lateChore: Chore;
+  /** An exchange for several queues needs the right to write to all queues. */
+  readonly #support: Record<"oneQueue" | "allQueues", ExchangeSupport>;
   #held: Held<Data>[] = [];
   #isBusy = false;
   #isStopped = false;
 
   constructor(setup: SharedEndsSetup<Data>) {
     this.#setup = setup;
+    const support = () => new ExchangeSupport(setup.store.client);
+    this.#support = { oneQueue: support(), allQueues: support() };
     this.#lateChore = new Chore(setup.store.clock, () => this.#reportLate(), setup.onError);
   }
 
@@ -118,7 +127,9 @@ export class SharedEnds<Data> {
     const jobs = this.#ended.splice(0, countSharable(this.#ended, batch()));
     const starts = this.#starts.splice(0, batch());
     this.#isBusy = true;
-    const result = await endTogether(store, jobs, this.shortcutFor(jobs), (change) => {
+    const { basis, carrier: hold } = this.shortcutFor(jobs);
+    const carrier: Carrier = (commit) => hold(this.#cheapened(commit, jobs));
+    const result = await endTogether(store, jobs, { basis, carrier }, (change) => {
       change.mayDefer = starts.length > 0;
       report(change, starts);
     });
@@ -132,6 +143,29 @@ export class SharedEnds<Data> {
       if (starts.length > 0) this.#lateChore.request();
     }
     onPending();
+  }
+
+  /** Returns a commit that goes as an exchange, if it can. */
+  #cheapened(commit: UnsentCommit, jobs: readonly RunningJob<Data>[]): UnsentCommit {
+    const { name, keys } = this.#setup.store;
+    const isLocal = jobs.every(({ claim }) => (claim.job.record.parent?.queue ?? name) === name);
+    const support = this.#support[isLocal ? "oneQueue" : "allQueues"];
+    const prefix = isLocal ? keys.prefix : queuesRoot;
+    const command =
+      support.isAvailable && commitAsExchange(commit.parts, prefix, jobs[0]?.claim.membership);
+    if (!command) return commit;
+    const send = async (): Promise<boolean> => {
+      try {
+        const client = commit.client as AbstractKvClient;
+        const { succeeded, detail } = await exchange(client, command, commit.bounds);
+        invariant(!succeeded || detail.applied.at(-1)!, "a commit has written a key twice");
+        return succeeded;
+      } catch (error) {
+        if (!support.refused(error)) throw error;
+        return await commit.send();
+      }
+    };
+    return { ...commit, footprint: () => undefined, send };
   }
 
   /** A full store accepts this, and its errors are reported. */

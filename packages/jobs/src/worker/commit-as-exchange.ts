@@ -1,0 +1,92 @@
+import type { TxnCondition, TxnStep } from "@d-engine/client";
+import {
+  type Exchange,
+  type ExchangeChange,
+  type ExchangeCondition,
+  type ExchangeWrite,
+  type TxnParts,
+  txnParts,
+} from "@d-engine/client/internal";
+import { unchanged } from "../core/exchanges.js";
+import type { Membership } from "../core/presence.js";
+import { type Span, spanOf } from "../store/queue-keys.js";
+
+/** An exchange may have 1,024 changes, conditions and writes each. */
+const partsMax = 1_024;
+
+/**
+ * Returns the exchange that does what a commit of `JobChanges` does, at about half the cost. Returns
+ * `undefined` if a key lacks `prefix`, or the commit needs more than an exchange can do.
+ *
+ * A transaction tests all conditions first, but each change of an exchange sees those before it. So the
+ * nested transactions go first. Each concerns a group of its own, and its branches exclude each other by
+ * writing the same key.
+ */
+export function commitAsExchange(
+  parts: Required<TxnParts>,
+  prefix: string,
+  worker: Pick<Membership, "key" | "revision"> | undefined,
+): Exchange | undefined {
+  const conditions: ExchangeCondition[] = [];
+  let hasWorker = false;
+  for (const condition of parts.if) {
+    if (condition.key === worker?.key) hasWorker = true;
+    else if (!addCondition(conditions, condition, prefix)) return undefined;
+  }
+  if (hasWorker) conditions.push(unchanged(worker!.key.slice(prefix.length), worker!.revision));
+  const changes: ExchangeChange<string>[] = [];
+  const writes: ExchangeWrite<string>[] = [];
+  for (const step of parts.then) {
+    const isAdded =
+      step.kind === "txn" ? addBranches(changes, step, prefix) : addWrite(writes, step, prefix);
+    if (!isAdded) return undefined;
+  }
+  changes.push({ conditions: [], writes, hasRevision: false });
+  const total = (part: "conditions" | "writes") =>
+    changes.reduce((sum, change) => sum + change[part].length, 0);
+  if (Math.max(total("conditions") + conditions.length, total("writes")) > partsMax)
+    return undefined;
+  return { kind: "exchange", waitMs: 0, prefix, conditions, changes, trims: [], take: undefined };
+}
+
+function addBranches(changes: ExchangeChange<string>[], first: TxnParts, prefix: string): boolean {
+  const from = changes.length;
+  for (let branch: TxnParts | undefined = first; branch !== undefined;) {
+    const conditions: ExchangeCondition[] = [];
+    const writes: ExchangeWrite<string>[] = [];
+    if (!branch.if!.every((one) => addCondition(conditions, one, prefix))) return false;
+    if (!branch.then!.every((one) => addWrite(writes, one, prefix))) return false;
+    const excludes = (earlier: ExchangeChange<string>) =>
+      earlier.writes.some(({ key }) => writes.some((write) => write.key === key));
+    if (!changes.slice(from).every(excludes)) return false;
+    changes.push({ conditions, writes, hasRevision: false });
+    const rest: readonly TxnStep[] = branch.else ?? [];
+    if (rest.length === 1 && rest[0]!.kind === "txn") branch = rest[0];
+    else branch = rest.length === 0 ? undefined : txnParts([], rest);
+  }
+  return true;
+}
+
+function addCondition(all: ExchangeCondition[], condition: TxnCondition, prefix: string): boolean {
+  const { key: selection } = condition;
+  if (typeof selection === "string") {
+    const isMissing = "exists" in condition && !condition.exists;
+    const revision = "modRevision" in condition ? condition.modRevision : isMissing && 0;
+    if (typeof revision !== "number" || !selection.startsWith(prefix)) return false;
+    return all.push(unchanged(selection.slice(prefix.length), revision)) > 0;
+  }
+  const span = "prefix" in selection ? spanOf(selection.prefix as string) : (selection as Span);
+  const count = "count" in condition ? condition.count : undefined;
+  const number = typeof count === "object" && "less" in count ? count.less - 1 : count === 0 && 0;
+  if (number === false || !span.start.startsWith(prefix)) return false;
+  const [key, rangeEnd] = [span.start.slice(prefix.length), span.end.slice(prefix.length)];
+  return all.push({ key, rangeEnd, number }) > 0;
+}
+
+function addWrite(all: ExchangeWrite<string>[], step: TxnStep, prefix: string): boolean {
+  const isPut = step.kind === "put";
+  const key = isPut ? step.key : step.kind === "delete" && step.keys;
+  if (typeof key !== "string" || !key.startsWith(prefix)) return false;
+  const [value, ttlMs] = isPut ? [step.value as string, step.ttlMs ?? 0] : [undefined, 0];
+  return all.push({ key: key.slice(prefix.length), value, ttlMs }) > 0;
+}
