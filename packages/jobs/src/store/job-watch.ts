@@ -1,4 +1,4 @@
-import type { KeySelection, Watch } from "@d-engine/client";
+import type { KeySelection, Watch, WatchEvent } from "@d-engine/client";
 import { scopeOf, WaitBounds } from "@d-engine/coordination/internal";
 import { abortable, EngineError, isEngineError } from "@d-engine/core";
 import { type JobRecord, parseRecord } from "./job-record.js";
@@ -9,6 +9,8 @@ interface Watched {
   readonly id: string;
   /** The keys to watch beside the job's record. */
   readonly others: readonly KeySelection[];
+  /** Receives the events of `others`. Returns true if an event is no reason to read the store. */
+  readonly take?: (event: WatchEvent) => boolean;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -65,6 +67,7 @@ class JobWatch {
   readonly #bounds: WaitBounds;
   #ready: Promise<unknown> | undefined;
   #isChanged = true;
+  #isStale = true;
   #onChange: (() => void) | undefined;
 
   constructor(store: QueueStore, watched: Watched, bounds: WaitBounds) {
@@ -73,9 +76,12 @@ class JobWatch {
     this.#bounds = bounds;
   }
 
-  /** Resolves once the job may have changed since the last call. The first call starts the watches. */
-  next(): Promise<void> {
-    return abortable(this.#next(), this.#bounds.signal);
+  /**
+   * Resolves once the job may have changed since the last call, to false if `take` has taken all the
+   * changes. The first call starts the watches.
+   */
+  next(): Promise<boolean> {
+    return abortable(this.#next(), this.#bounds.cancellation);
   }
 
   persist<T>(read: () => Promise<T>): Promise<T> {
@@ -92,7 +98,7 @@ class JobWatch {
     return Promise.all(watches);
   }
 
-  async #next(): Promise<void> {
+  async #next(): Promise<boolean> {
     this.#ready ??= this.#start();
     await this.#ready;
     if (!this.#isChanged) {
@@ -100,7 +106,9 @@ class JobWatch {
         this.#onChange = resolve;
       });
     }
-    this.#isChanged = false;
+    const isStale = this.#isStale;
+    this.#isChanged = this.#isStale = false;
+    return isStale;
   }
 
   close(): void {
@@ -119,10 +127,9 @@ class JobWatch {
     for (let watch = first; ;) {
       try {
         for await (const { events } of watch) {
-          for (const event of isRecord ? events : []) {
-            const record = event.kind === "put" ? parseRecord(event.record.value) : "removed";
-            if (record === "removed") this.end ??= record;
-            else this.end = record.finishedAt === undefined ? undefined : record;
+          for (const event of events) {
+            if (isRecord) this.#onRecord(event);
+            if (isRecord || !this.#watched.take?.(event)) this.#isStale = true;
           }
           this.#notify();
         }
@@ -132,8 +139,15 @@ class JobWatch {
       }
       watch = await this.#watch(key);
       if (isRecord && (await this.#store.read(key)).count === 0) this.end ??= "removed";
+      this.#isStale = true;
       this.#notify();
     }
+  }
+
+  #onRecord(event: WatchEvent): void {
+    const record = event.kind === "put" ? parseRecord(event.record.value) : "removed";
+    if (record === "removed") this.end ??= record;
+    else this.end = record.finishedAt === undefined ? undefined : record;
   }
 
   #notify(): void {

@@ -1,13 +1,12 @@
 import { isFull } from "@d-engine/client/internal";
-import { isEngineError, type Timer } from "@d-engine/core";
+import { isEngineError } from "@d-engine/core";
 import { describeError } from "../../api/job-errors.js";
 import type { QueueStore } from "../../store/queue-store.js";
 import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.js";
 import type { AttemptStore } from "../steps/attempt-store.js";
 import { type OutputActivity, OutputLog } from "./output-log.js";
+import { OutputTicker } from "./output-ticker.js";
 
-/** The least time between two writes, unless a step or the attempt ends. */
-const intervalMs = 50;
 const batchMax = { chars: 65_536, sources: 16 };
 
 interface WritingAttempt {
@@ -26,49 +25,53 @@ export class OutputWriter {
   hasDropped = false;
   readonly #store: QueueStore;
   readonly #attempt: WritingAttempt;
+  readonly #ticker: OutputTicker;
   #log: OutputLog | undefined;
   #pending: Pending[] = [];
   #written: Promise<void> = Promise.resolve();
-  #timer: Timer | undefined;
+  /** Whether `#written` includes a write that has yet to take the pending activities. */
+  #isQueued = false;
+  /** Whether the next value is the first of the attempt or of a step. */
+  #isAtStart = true;
   #charsMax = batchMax.chars;
   #isStopped = false;
 
   constructor(store: QueueStore, attempt: WritingAttempt) {
     this.#store = store;
     this.#attempt = attempt;
+    this.#ticker = OutputTicker.of(store);
   }
 
   add(activity: OutputActivity): void {
     if (this.#isStopped) return;
     if (activity.kind === "emitted" && activity.isInvalid) this.hasDropped = true;
     this.#pending.push({ activity, at: this.#store.now() });
-    this.#timer ??= this.#store.clock.setTimer(0, () => void this.#tick());
+    if (activity.kind === "emitted" && this.#isAtStart) {
+      this.#isAtStart = false;
+      this.#ticker.flushSoon(this);
+    } else {
+      this.#isAtStart ||= activity.kind === "started";
+      this.#ticker.flushLater(this);
+    }
   }
 
   /** Resolves once all values so far are stored or dropped, or the job is lost. Never rejects. */
   flush(): Promise<void> {
-    if (this.#pending.length > 0) this.#written = this.#written.then(() => this.#writePending());
+    if (this.#pending.length > 0 && !this.#isQueued) {
+      this.#isQueued = true;
+      this.#written = this.#written.then(() => this.#writePending());
+    }
     return this.#written;
   }
 
   close(): Promise<void> {
     this.#isStopped = true;
-    this.#timer?.cancel();
     return this.flush();
-  }
-
-  async #tick(): Promise<void> {
-    if (this.#pending.length === 0) {
-      this.#timer = undefined;
-      return;
-    }
-    await this.flush();
-    if (!this.#isStopped)
-      this.#timer = this.#store.clock.setTimer(intervalMs, () => void this.#tick());
   }
 
   async #writePending(): Promise<void> {
     const { token, steps } = this.#attempt;
+    this.#isQueued = false;
     const pending = this.#pending.splice(0);
     if (pending.length === 0) return;
     try {

@@ -43,7 +43,7 @@ import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-po
 import { overError } from "./call.js";
 import type { JournalCache } from "./journal-cache.js";
 import { readNews } from "./read-news.js";
-import type { SharedWrites } from "./shared-writes.js";
+import type { SharedWrites, WriteKind } from "./shared-writes.js";
 
 /** An attempt, as its `AttemptStore` sees it. */
 export interface StoringAttempt {
@@ -85,6 +85,8 @@ export class AttemptStore implements StepStore {
   /** Settles with the first write, which makes the job `EXTENDED`. Others would conflict with it. */
   #extending: Promise<unknown> | undefined;
   #firstChildren: Promise<unknown> | undefined;
+  /** The revision of the active entry that `#put` last passed to the attempt. */
+  #claimRevision: number | undefined;
 
   constructor(store: QueueStore, attempt: StoringAttempt) {
     this.#store = store;
@@ -150,7 +152,7 @@ export class AttemptStore implements StepStore {
     const writes = sources.map(([name, value]): KeyWrite => [keys.outputSources(id) + name, value]);
     if (chunk !== undefined) writes.push([keys.output(id) + chunk.cursor, chunk.value]);
     if (writes.length === 0) return;
-    const save = () => this.#set(writes, isLean ? "lean" : "optional");
+    const save = () => this.#set(writes, isLean ? "lean" : "optional", "output");
     await this.#persist(save, "the output", { outlasts: true, isOptional: !isLean });
   }
 
@@ -278,30 +280,30 @@ export class AttemptStore implements StepStore {
     }
   }
 
-  async #set(writes: readonly KeyWrite[], weight: Weight): Promise<void> {
-    if (await this.#putAtOnce(writes)) return;
+  async #set(writes: readonly KeyWrite[], weight: Weight, kind: WriteKind = "step"): Promise<void> {
+    if (await this.#putAtOnce(writes, kind)) return;
     await this.#change(weight, async ({ draft }) => {
       for (const [key, value] of writes) draft.set(key, value);
     });
   }
 
   /** Writes keys of the job in one round trip. Resolves to false if that takes `#change`. */
-  async #putAtOnce(writes: readonly KeyWrite[]): Promise<boolean> {
+  async #putAtOnce(writes: readonly KeyWrite[], kind: WriteKind = "step"): Promise<boolean> {
     if (this.#job.record.version === EXTENDED)
-      return (await this.#putByExchange(writes)) || (await this.#put(writes));
+      return (await this.#putByExchange(writes, kind)) || (await this.#put(writes));
     if (this.#extending !== undefined) return await this.#extending.then(() => this.#put(writes));
     const first = this.#put(writes);
     this.#extending = Promise.allSettled([first]);
     return await first;
   }
 
-  /** Costs half as much as a transaction, but fails once a signal or `cancel` has rewritten the claim. */
-  #putByExchange(all: readonly KeyWrite[]): Promise<boolean> {
+  /** Costs half as much as a transaction, but fails if a signal or `cancel` has rewritten the claim since it was read. */
+  #putByExchange(all: readonly KeyWrite[], kind: WriteKind): Promise<boolean> {
     const { keys } = this.#store;
     const { job, membership } = this.#attempt.claim;
     const writes = all.map(([key, value]) => ({ key: keys.relative(key), value, ttlMs: 0 }));
-    const conditions = [unchanged(RELATIVE_KEYS.active(job.id), job.claim.token)];
-    return this.#attempt.sharedWrites.apply(membership, { conditions, writes, hasRevision: false });
+    const conditions = [unchanged(RELATIVE_KEYS.active(job.id), this.#claimRevision ?? job.claim.token)];
+    return this.#attempt.sharedWrites.apply(membership, { conditions, writes, hasRevision: false }, kind);
   }
 
   async #put(writes: readonly KeyWrite[]): Promise<boolean> {
@@ -325,8 +327,11 @@ export class AttemptStore implements StepStore {
         one.txn().of(parts).commit(options),
       );
       // The next step must not start after a cancellation that the worker has yet to hear of.
-      if (succeeded && extended === undefined)
-        this.#attempt.onClaimRead(parse((results.at(-1) as KeyRange).entries[0]!.value));
+      if (succeeded && extended === undefined) {
+        const active = (results.at(-1) as KeyRange).entries[0]!;
+        this.#attempt.onClaimRead(parse(active.value));
+        this.#claimRevision = active.modRevision;
+      }
       if (succeeded && extended !== undefined && this.#job.record === record)
         this.#attempt.claim.job = { id, record: extended, claim };
       return succeeded;

@@ -3,21 +3,28 @@ import type { ExchangeSupport } from "../../core/exchanges.js";
 import type { Membership } from "../../core/presence.js";
 import type { QueueStore } from "../../store/queue-store.js";
 
+/** Output has batches of its own, so that no step waits for a large one. */
+export type WriteKind = "step" | "output";
+
 interface Batch {
   readonly membership: Membership;
   readonly changes: ExchangeChange<string>[];
   readonly applied: Promise<readonly boolean[]>;
+  writes: number;
   chars: number;
 }
 
-/** A batch takes no more changes once it has this many, or this much data. */
-const batchMax = { changes: 16, chars: 16_384 };
+/** The keys and data in one exchange. A change that does not fit begins another. */
+const batchMax = {
+  step: { writes: 16, chars: 16_384 },
+  output: { writes: 256, chars: 131_072 },
+};
 
 /** Lets the small writes that a worker's attempts make at the same moment share an exchange. */
 export class SharedWrites {
   readonly #store: QueueStore;
   readonly #support: ExchangeSupport;
-  #open: Batch | undefined;
+  readonly #open: Record<WriteKind, Batch | undefined> = { step: undefined, output: undefined };
 
   constructor(store: QueueStore, support: ExchangeSupport) {
     this.#store = store;
@@ -25,26 +32,38 @@ export class SharedWrites {
   }
 
   /** Resolves to false if the change had no effect, and a transaction must make it or find out why not. */
-  async apply(membership: Membership, change: ExchangeChange<string>): Promise<boolean> {
+  async apply(
+    membership: Membership,
+    change: ExchangeChange<string>,
+    kind: WriteKind,
+  ): Promise<boolean> {
     if (!this.#support.isAvailable) return false;
-    const chars = change.writes[0]!.value?.length ?? 0;
-    if (change.writes.length > 1 || chars > batchMax.chars)
-      return (await this.#send(membership, [change]))[0] === true;
-    const batch = this.#open?.membership === membership ? this.#open : this.#newBatch(membership);
-    const count = batch.changes.push(change);
+    let chars = 0;
+    for (const { value } of change.writes) chars += value?.length ?? 0;
+    let batch = this.#open[kind];
+    if (
+      batch?.membership !== membership ||
+      batch.writes + change.writes.length > batchMax[kind].writes ||
+      batch.chars + chars > batchMax[kind].chars
+    )
+      batch = this.#openBatch(membership, kind);
+    const at = batch.changes.push(change) - 1;
+    batch.writes += change.writes.length;
     batch.chars += chars;
-    this.#open = count < batchMax.changes && batch.chars < batchMax.chars ? batch : undefined;
-    return (await batch.applied)[count - 1] === true;
+    return (await batch.applied)[at] === true;
   }
 
-  #newBatch(membership: Membership): Batch {
+  #openBatch(membership: Membership, kind: WriteKind): Batch {
     const changes: ExchangeChange<string>[] = [];
     // Steps that were answered together reach their next write within the same microtask round.
+    // So do the writers that `OutputTicker` flushes.
     const applied = Promise.resolve().then(() => {
-      if (this.#open?.changes === changes) this.#open = undefined;
+      if (this.#open[kind]?.changes === changes) this.#open[kind] = undefined;
       return this.#send(membership, changes);
     });
-    return { membership, changes, applied, chars: 0 };
+    const batch = { membership, changes, applied, writes: 0, chars: 0 };
+    this.#open[kind] = batch;
+    return batch;
   }
 
   async #send(
