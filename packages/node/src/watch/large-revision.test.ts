@@ -21,6 +21,20 @@ describe("A revision with many events", () => {
     expect(together).toBeLessThan(1.2 * alone + 20 * 200);
   });
 
+  it("gives each of many ranges its events in their order, without a scan of all events for each", () => {
+    const { log, hub } = startHub();
+    const ranges = Array.from({ length: 500 }, (_, at) => `${(at * 7) % 500}/`);
+    const watches = ranges.map((prefix) => hub.watch(prefixed(prefix)));
+    const before = workDone();
+    log.change(
+      ...["b", "a"].flatMap((name) => ranges.map((prefix): Change => [prefix + name, "v"])),
+    );
+    expect(watches.map((watch) => takeAll(watch))).toEqual(
+      ranges.map((prefix) => [[`1 ${prefix}b=v`, `1 ${prefix}a=v`]]),
+    );
+    expect(workSince(before).reduce((sum, [, steps]) => sum + steps, 0)).toBeLessThan(5_000);
+  });
+
   it("shares one event list among watches that match the same events, even with different ranges", async () => {
     const { clock, log, hub } = startHub();
     const specs = [prefixed("k"), prefixed("k"), prefixed("")];

@@ -13,6 +13,9 @@ const smallRevisionBytesMax = 8 * 1024 * 1024;
 /** Default limit on the previous values that one revision may bring to a watch. */
 export const PREVIOUS_BYTES_MAX = 64 * 1024 * 1024;
 
+/** This many ranges each scan the events of an unordered revision. For more, its keys are sorted. */
+const scansMax = 4;
+
 /** The events of one revision, read from the history once and shared by all matching watches. */
 export class SharedEventBatch {
   readonly revision: number;
@@ -29,6 +32,9 @@ export class SharedEventBatch {
   readonly #events: KvEvent[] = [];
   #withPrevious: Map<number, KvEvent> | undefined;
   #isOrdered: boolean | undefined;
+  #scans = 0;
+  /** The indexes of the events, in the order of their keys. */
+  #byKey: number[] | undefined;
 
   constructor(source: RevisionSource, isLong: boolean) {
     this.revision = source.revision;
@@ -88,13 +94,25 @@ export class SharedEventBatch {
     this.#source = undefined;
   }
 
-  /** Returns the indexes that enclose the events whose keys are in `[from, to)`. */
-  around(from: string, to: string): readonly [start: number, end: number] {
+  /** Returns events, in their order, that include all whose keys are in `[from, to)`. */
+  around(from: string, to: string): Candidates {
     const { events } = this;
     this.#isOrdered ??= isOrdered(events);
-    if (!this.#isOrdered) return [0, events.length];
-    return [lowerBound(events, from), lowerBound(events, to)];
+    if (this.#isOrdered) return { next: lowerBound(events, from), end: lowerBound(events, to) };
+    // A sort cannot be done in slices.
+    if (this.isLarge || ++this.#scans <= scansMax) return { next: 0, end: events.length };
+    this.#byKey ??= sortedByKey(events);
+    const order = this.#byKey;
+    const indexes = order.slice(lowerBound(events, from, order), lowerBound(events, to, order));
+    return { next: 0, end: indexes.length, indexes: indexes.sort((one, other) => one - other) };
   }
+}
+
+/** The positions `[next, end)` in `indexes`, or without those in a revision's events. */
+interface Candidates {
+  next: number;
+  readonly end: number;
+  readonly indexes?: readonly number[];
 }
 
 /** The events of a revision within one key range, shared by the watches on that range. */
@@ -177,14 +195,16 @@ export class EventGroup {
         this.made = of.events;
         return true;
       }
-      const [next, end] = from === undefined ? [0, of.events.length] : of.around(from, this.#to!);
-      this.#filtering = { found: [], next, end, previousBytes: 0, loaded: [] };
+      const left =
+        from === undefined ? { next: 0, end: of.events.length } : of.around(from, this.#to!);
+      this.#filtering = { found: [], left, previousBytes: 0, loaded: [] };
     }
     const filtering = this.#filtering;
     this.#filter(filtering, eventsMax);
     this.isOversized = filtering.found.length > 1 && filtering.previousBytes > previousBytesMax;
     if (!this.isOversized) {
-      if (filtering.next < filtering.end || !this.#load(filtering, eventsMax)) return false;
+      if (filtering.left.next < filtering.left.end || !this.#load(filtering, eventsMax))
+        return false;
       this.made = filtering.loaded;
     }
     this.#filtering = undefined;
@@ -198,15 +218,17 @@ export class EventGroup {
   #filter(filtering: Filtering, eventsMax: number): void {
     const { of, form } = this;
     const from = this.#from;
+    const { left } = filtering;
     let steps = 0;
-    for (; filtering.next < filtering.end && steps < eventsMax; filtering.next++) {
-      const { key, record } = of.events[filtering.next]!;
+    for (; left.next < left.end && steps < eventsMax; left.next++) {
+      const at = left.indexes?.[left.next] ?? left.next;
+      const { key, record } = of.events[at]!;
       steps += this.#readsPrevious ? 1 : 1 / comparisonsPerStep;
       if (from !== undefined && (key < from || key >= this.#to!)) continue;
       if ((form & (record === undefined ? NO_DELETE : NO_PUT)) !== 0) continue;
       if (this.#readsPrevious)
-        filtering.previousBytes += valueBytesAt(of.source, filtering.next) - valueBytes(record);
-      filtering.found.push(filtering.next);
+        filtering.previousBytes += valueBytesAt(of.source, at) - valueBytes(record);
+      filtering.found.push(at);
     }
     countWork("telling watches", Math.floor(steps));
   }
@@ -230,10 +252,9 @@ export class EventGroup {
 }
 
 interface Filtering {
-  /** The indexes of the matching events, and of those that are left to filter. */
+  /** The indexes of the matching events. */
   readonly found: number[];
-  next: number;
-  readonly end: number;
+  readonly left: Candidates;
   previousBytes: number;
   readonly loaded: KvEvent[];
 }
@@ -303,13 +324,22 @@ function isOrdered(events: readonly KvEvent[]): boolean {
   return true;
 }
 
-/** Returns the index of the first event whose key is not less than `key`. */
-function lowerBound(events: readonly KvEvent[], key: string): number {
+function sortedByKey(events: readonly KvEvent[]): number[] {
+  const comparisons = events.length * Math.log2(events.length);
+  countWork("telling watches", Math.ceil(comparisons / comparisonsPerStep));
+  // A revision changes each key only once.
+  return events
+    .map((_, at) => at)
+    .sort((one, other) => (events[one]!.key < events[other]!.key ? -1 : 1));
+}
+
+/** Returns the position of the first key that is not less than `key`, in `order` if that is given. */
+function lowerBound(events: readonly KvEvent[], key: string, order?: readonly number[]): number {
   let low = 0;
   let high = events.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (events[middle]!.key < key) low = middle + 1;
+    if (events[order?.[middle] ?? middle]!.key < key) low = middle + 1;
     else high = middle;
   }
   return low;
