@@ -103,19 +103,20 @@ function* chunksOf(records: readonly KeyRecord[]): Generator<OutputChunk> {
   for (const { value } of records) yield parse(value);
 }
 
-const shapes: Readonly<Record<number, readonly [OutputEvent["kind"], field: string]>> = {
-  [VALUE]: ["value", "value"],
-  [RESTART]: ["restart", "from"],
-  [DROPPED]: ["dropped", "reason"],
+const shapes: Readonly<Record<number, (payload: unknown, cursor: string) => object>> = {
+  [VALUE]: (value, cursor) => ({ kind: "value", value, cursor }),
+  [RESTART]: (from, cursor) => ({ kind: "restart", from, cursor }),
+  [DROPPED]: (reason, cursor) => ({ kind: "dropped", reason, cursor }),
 };
 
 function eventsOf({ token, first, at, steps, events }: OutputChunk): OutputEvent[] {
   return events.map(([code, delayMs, step, payload], index) => {
-    const [kind, field] = shapes[code]!;
-    const place = {
-      cursor: cursorOf(token, first + index),
-      ...(step >= 0 && { step: steps[step] }),
-    };
-    return { kind, [field]: payload, ...place, at: at + delayMs } as unknown as OutputEvent;
+    const event: { step?: string; at?: number } = shapes[code]!(
+      payload,
+      cursorOf(token, first + index),
+    );
+    if (step >= 0) event.step = steps[step]!;
+    event.at = at + delayMs;
+    return event as OutputEvent;
   });
 }

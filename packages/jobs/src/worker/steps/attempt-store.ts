@@ -302,8 +302,14 @@ export class AttemptStore implements StepStore {
     const { keys } = this.#store;
     const { job, membership } = this.#attempt.claim;
     const writes = all.map(([key, value]) => ({ key: keys.relative(key), value, ttlMs: 0 }));
-    const conditions = [unchanged(RELATIVE_KEYS.active(job.id), this.#claimRevision ?? job.claim.token)];
-    return this.#attempt.sharedWrites.apply(membership, { conditions, writes, hasRevision: false }, kind);
+    const conditions = [
+      unchanged(RELATIVE_KEYS.active(job.id), this.#claimRevision ?? job.claim.token),
+    ];
+    return this.#attempt.sharedWrites.apply(
+      membership,
+      { conditions, writes, hasRevision: false },
+      kind,
+    );
   }
 
   async #put(writes: readonly KeyWrite[]): Promise<boolean> {

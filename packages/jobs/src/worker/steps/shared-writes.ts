@@ -14,10 +14,13 @@ interface Batch {
   chars: number;
 }
 
-/** The keys and data in one exchange. A change that does not fit begins another. */
+/**
+ * The keys and data in one exchange. A change that does not fit begins another. The store refuses a
+ * command with over 1,024 fields, and a change with one key has seven.
+ */
 const batchMax = {
   step: { writes: 16, chars: 16_384 },
-  output: { writes: 256, chars: 131_072 },
+  output: { writes: 128, chars: 131_072 },
 };
 
 /** Lets the small writes that a worker's attempts make at the same moment share an exchange. */
