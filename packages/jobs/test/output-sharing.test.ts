@@ -1,9 +1,12 @@
 import { AbstractKvClient } from "@d-engine/client/internal";
 import { describe, expect, it, vi } from "vitest";
+import { ExchangeSupport, unchanged } from "../src/core/exchanges.js";
+import type { Membership } from "../src/core/presence.js";
 import { type Job, queue } from "../src/index.js";
 import { QueueStore } from "../src/store/queue-store.js";
 import { OutputTicker } from "../src/worker/output/output-ticker.js";
-import { gate, testQueue } from "./engine-bed.js";
+import { SharedWrites } from "../src/worker/steps/shared-writes.js";
+import { testEngine } from "./engine-bed.js";
 import { eventsOf } from "./output-bed.js";
 import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
 
@@ -106,36 +109,23 @@ describe("the output of several jobs", () => {
   );
 
   it.each([
-    { limit: "keys", jobs: 150, value: "x", chunksMax: 128 },
-    { limit: "data", jobs: 10, value: "x".repeat(30_000), chunksMax: 4 },
-  ])("begins another command at the limit on $limit", async ({ jobs: count, value, chunksMax }) => {
-    const { jobs, client } = await testQueue();
-    const go = gate();
-    let waiting = 0;
-    let fromRevision = 0;
-    const speak = async (job: Job<unknown>) => {
-      await job.step("a", async ({ emit }) => {
-        emit("first");
-        for await (const _ of jobs.output(job.id)) break;
-        if (++waiting === count) {
-          fromRevision = (await client.put("k", "")).revision;
-          go.open();
-        }
-        await go.opened;
-        emit(value);
-      });
-    };
-    await jobs.addMany(numbers(count).map((data) => ({ data })));
-    jobs.work(speak, { concurrency: count });
-    await go.opened;
-    const chunks: number[] = [];
-    const prefix = "_coordination/jobs/q/step/";
-    for await (const { events } of client.watch({ prefix }, { fromRevision })) {
-      for (const { record, revision } of events)
-        if (Buffer.from(record.key).includes("_output/")) chunks.push(revision);
-      if (chunks.length === count) break;
-    }
-    expect(chunks.filter((revision) => revision === chunks[0])).toHaveLength(chunksMax);
+    { limit: "keys", value: "x", sizes: [128, 2] },
+    { limit: "data", value: "x".repeat(30_000), sizes: [4, 4, 1] },
+  ])("begins another command at the limit on $limit", async ({ value, sizes }) => {
+    const { client } = await testEngine();
+    const store = new QueueStore(client, "q");
+    const shared = new SharedWrites(store, new ExchangeSupport(client));
+    const { revision } = await client.put(store.keys.config, "{}");
+    const membership = { lease: {} } as Membership;
+    const applied = numbers(sizes.reduce((sum, size) => sum + size)).map((at) => {
+      const writes = [{ key: `chunk/${at}`, value, ttlMs: 0 }];
+      const change = { conditions: [unchanged("live/config", revision)], writes, hasRevision: false };
+      return shared.apply(membership, change, "output");
+    });
+    expect(await Promise.all(applied)).not.toContain(false);
+    const { entries } = await store.read({ prefix: `${store.keys.prefix}chunk/` });
+    const commands = Object.values(Object.groupBy(entries, ({ modRevision }) => modRevision));
+    expect(commands.map(({ length }) => length)).toEqual(sizes);
   });
 });
 
