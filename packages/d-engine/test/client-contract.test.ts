@@ -196,6 +196,22 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
     expect((await Promise.all(reads)).map((value) => text(value!))).toEqual(["first", "first"]);
   });
 
+  it("commits the values that it was given, even if the caller reuses the array at once", async () => {
+    const key = fresh();
+    const value = new TextEncoder().encode("first");
+    const committed = client.txn().then({ kind: "put", key, value }).commit();
+    value.fill(0);
+    await committed;
+    expect(await client.getString(key)).toBe("first");
+  });
+
+  it.each(["\ud800", 1])("refuses the value %j as soon as its step is added", (value) => {
+    const step = { kind: "put", key: "k", value: value as string } as const;
+    expect(() => client.txn().then({ kind: "txn", else: [step] })).toThrow(
+      /^value (has a lone|must be)/,
+    );
+  });
+
   it("reads all pages of a range at one revision despite concurrent writes", async () => {
     const at = fresh();
     for (const key of ["a", "b", "c", "d", "e"]) await client.put(at + key, "1");

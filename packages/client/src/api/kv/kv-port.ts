@@ -51,7 +51,7 @@ export interface WriteOptions extends CallOptions {
 export interface KvPort {
   /** See `Clock.dateShiftMs`. */
   readonly dateShiftMs?: number;
-  /** Executes a command as a write. Its bytes must not be modified until the call settles. */
+  /** Executes a command as a write. It is encoded before the call returns, so the caller may then reuse its bytes. */
   execute(command: KvCommand, options?: WriteOptions): Promise<KvOutcome>;
   /** Runs a query on one node. Byte arrays in the result may be views into the response. */
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;

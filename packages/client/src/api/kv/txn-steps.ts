@@ -14,6 +14,7 @@ import { isAnything, isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import type { Bytes } from "../client-types.js";
 import { briefSpanOf, type KeySelection } from "../key-selection.js";
+import { toBytes } from "../to-bytes.js";
 import type { Rereads } from "./cut-off-ranges.js";
 import { type KeyRange, keyRangeOf, type RangeShape, SHAPE_CHECKS, shapedRange } from "./range.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
@@ -116,9 +117,29 @@ export interface TxnBranch {
   readonly results: readonly TxnStepResult[];
 }
 
-/** @throws EngineError `INVALID_REQUEST` for the first invalid condition or step */
+/**
+ * The command refers to the caller's own value arrays, so it must be encoded at once.
+ * @throws EngineError `INVALID_REQUEST` for the first invalid condition or step
+ */
 export function txnCommand(parts: TxnParts, dateShiftMs = 0): TxnCommand {
-  const convert = (step: TxnStep, at: number) => operationOf(step, at, dateShiftMs);
+  return commandOf(parts, dateShiftMs, borrowedValue);
+}
+
+/** Throws like `txnCommand`, without encoding the values. */
+export function checkTxnParts(parts: TxnParts, dateShiftMs = 0): void {
+  commandOf(parts, dateShiftMs, checkedValue);
+}
+
+type ValueOf = (value: Bytes) => Uint8Array;
+
+const borrowedValue: ValueOf = (value) =>
+  typeof value === "string" ? briefCopy(value, "value") : toBytes(value, "value");
+
+const checkedValue: ValueOf = (value) =>
+  typeof value === "string" && value.isWellFormed() ? noValue : toBytes(value, "value");
+
+function commandOf(parts: TxnParts, dateShiftMs: number, bytesOf: ValueOf): TxnCommand {
+  const convert = (step: TxnStep, at: number) => operationOf(step, at, dateShiftMs, bytesOf);
   return {
     kind: "txn",
     compares: (parts.if ?? []).map(compareOf),
@@ -214,10 +235,15 @@ function comparisonOf(test: unknown, at: number): { result: CompareResult; opera
   throw invalidCondition(at, `must compare with one of ${results.join(", ")}, got ${name}`);
 }
 
-function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperation {
+function operationOf(
+  step: TxnStep,
+  at: number,
+  dateShiftMs: number,
+  bytesOf: ValueOf,
+): TxnOperation {
   switch (step?.kind) {
     case "put":
-      return putOf(step, dateShiftMs);
+      return putOf(step, dateShiftMs, bytesOf);
     case "delete": {
       const { key, rangeEnd } = briefSpanOf(step.keys);
       return { kind: "deleteRange", key, rangeEnd };
@@ -226,7 +252,7 @@ function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperati
       checkRangeStep(step);
       return shapedRange(step.keys, step);
     case "txn":
-      return txnCommand(step, dateShiftMs);
+      return commandOf(step, dateShiftMs, bytesOf);
     default:
       // Awaiting a builder also ends up here, because `await` calls `then` with callbacks.
       throw invalidTxn(
@@ -236,12 +262,12 @@ function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperati
   }
 }
 
-function putOf(step: StepOf<"put">, dateShiftMs: number): PutCommand {
+function putOf(step: StepOf<"put">, dateShiftMs: number, bytesOf: ValueOf): PutCommand {
   checkPutStep(step);
   const { lease = 0 } = step;
   const expiresAtMs = expiresAtOf(step, dateShiftMs);
   const key = briefCopy(step.key, "key");
-  const value = briefCopy(step.value, "value");
+  const value = bytesOf(step.value);
   const ttlMs = checkTtl(step.ttlMs) ?? 0;
   if (checkKeepLease(step)) return { kind: "put", key, value, lease, ttlMs, keepLease: true };
   if (expiresAtMs === undefined) return { kind: "put", key, value, lease, ttlMs };

@@ -5,6 +5,7 @@ import { CALL_CHECKS, type CallOptions } from "../client-types.js";
 import { hasCutOffRange, rereadCutOffRanges } from "./cut-off-ranges.js";
 import type { KvPort } from "./kv-port.js";
 import {
+  checkTxnParts,
   stepResultsOf,
   type TxnBranch,
   type TxnCondition,
@@ -97,7 +98,7 @@ export class Txn {
   #with(added: TxnParts): Txn {
     const parts = this.#parts;
     // Validate early, so that errors point at the caller.
-    txnCommand(added, this.#port.dateShiftMs);
+    checkTxnParts(added, this.#port.dateShiftMs);
     return this.of(
       txnParts(
         joined(parts.if, added.if),
