@@ -119,7 +119,11 @@ describe("the output of several jobs", () => {
     const membership = { lease: {} } as Membership;
     const applied = numbers(sizes.reduce((sum, size) => sum + size)).map((at) => {
       const writes = [{ key: `chunk/${at}`, value, ttlMs: 0 }];
-      const change = { conditions: [unchanged("live/config", revision)], writes, hasRevision: false };
+      const change = {
+        conditions: [unchanged("live/config", revision)],
+        writes,
+        hasRevision: false,
+      };
       return shared.apply(membership, change, "output");
     });
     expect(await Promise.all(applied)).not.toContain(false);
