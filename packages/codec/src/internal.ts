@@ -43,6 +43,7 @@ export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
 export { copyUnits } from "./key-string.js";
 export type { AddCommand } from "./kv-command.js";
 export { keepCommandResult } from "./kv-result-encoder.js";
+export { type CommandLender, LENT_BYTES_MIN, lenderOf, newLentMemory } from "./lent-commands.js";
 export {
   LOCAL_FLAG,
   LOCAL_FRAME,

@@ -18,7 +18,7 @@ import { checkUint64, Writer } from "./writer.js";
 
 /** Encodes a kv command as field 101 of a `WriteCommand`. */
 export function encodeKvWrite(
-  slab: Slab,
+  slab: Pick<Slab, "take">,
   command: KvCommand | LeasePutCommand,
   mark?: SessionMark,
 ): Uint8Array {
@@ -33,7 +33,11 @@ export function encodeKvWrite(
 /**
  * Copies an encoded command and appends its session mark. The command must have no metadata yet.
  */
-export function withSession(slab: Slab, command: Uint8Array, mark: SessionMark): Uint8Array {
+export function withSession(
+  slab: Pick<Slab, "take">,
+  command: Uint8Array,
+  mark: SessionMark,
+): Uint8Array {
   const markBytes = putSessionMark(markScratch, mark);
   const marked = slab.take(command.length + 3 + markBytes);
   marked.set(command);

@@ -113,6 +113,11 @@ export class RaftNode {
     return this.#state.log.lastIndex;
   }
 
+  /** The index of the oldest entry that is still in memory. @internal */
+  get cachedFrom(): LogIndex {
+    return this.#state.log.cachedFrom;
+  }
+
   get term(): Term {
     return this.#state.term;
   }

@@ -95,6 +95,27 @@ describe("three processes that share a directory", { timeout: 240_000 }, () => {
     expect(opened()).toBeGreaterThan(100);
   });
 
+  it("damage no large transaction when a host that reuses their memory is killed", async () => {
+    const dataDir = join(scratchFolder(), "data");
+    const settings = { cacheBytes: 4 * 2 ** 20 };
+    await using processes = new SharedProcesses(dataDir, settings);
+    const written = () => processes.having("wrote");
+    for (const count of [60, 120, 180]) {
+      const host = processes.start("writeLarge");
+      const hasWritten = () => written().filter(({ pid }) => pid === host.pid).length > count;
+      await expect.poll(hasWritten, { timeout: 60_000, interval: 5 }).toBe(true);
+      await ended(host, "SIGKILL");
+    }
+    await using engine = await SharedEngine.start(dataDir, settings);
+    const isIntact = new Map<string, boolean>();
+    for await (const { entries } of engine.client().pages({ prefix: "written/" }))
+      for (const { key, value } of entries)
+        isIntact.set(Buffer.from(key).toString(), Buffer.alloc(8_000, key).equals(value));
+    expect([...isIntact].filter(([, intact]) => !intact)).toEqual([]);
+    expect(written().filter(({ wrote }) => !isIntact.has(wrote!))).toEqual([]);
+    expect(processes.errors).toEqual([]);
+  });
+
   it("pass on the leadership of a killed guest long before its lease expires", async () => {
     const dataDir = join(scratchFolder(), "data");
     await using _host = await SharedEngine.start(dataDir);

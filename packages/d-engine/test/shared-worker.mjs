@@ -40,6 +40,25 @@ async function write(client) {
   }
 }
 
+/** Like `write`, in transactions of 160 KB from four callers. Each value repeats its key. */
+async function writeLarge(client) {
+  const caller = async () => {
+    for (;;) {
+      const prefix = `written/${randomUUID()}`;
+      const steps = Array.from({ length: 20 }, (_, at) => {
+        const key = `${prefix}/${at}`;
+        return { kind: "put", key, value: Buffer.alloc(8_000, key) };
+      });
+      await client
+        .txn()
+        .then(...steps)
+        .commit({ timeoutMs: 60_000 });
+      say({ wrote: `${prefix}/19` });
+    }
+  };
+  await Promise.all(Array.from({ length: 4 }, caller));
+}
+
 let brake;
 
 /** Blocks each iteration of the event loop for a while, as loading a large store would. */
@@ -76,6 +95,7 @@ async function run() {
   for (const task of tasks) {
     if (task === "count") await count(client);
     if (task === "write") await write(client);
+    if (task === "writeLarge") await writeLarge(client);
     if (task === "read") say({ read: (await client.getString("key")) ?? null });
     if (task === "lead") {
       void runAsLeader(

@@ -77,7 +77,8 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
  * on its own: the leader polls `expiredAt` and `compactionDue` and proposes the commands.
  *
  * Values are copied out of their commands, except a large one that nearly fills its buffer. The
- * bytes of a validated or applied command must therefore not change.
+ * bytes of a validated or applied command must therefore not change. The exception is a transaction in
+ * lent memory, of which the store keeps nothing (rule: reused-memory).
  *
  * @example
  * const store = new KvStateMachine();

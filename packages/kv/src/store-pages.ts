@@ -94,10 +94,13 @@ export class StorePages implements PagedState {
   }
 
   tick(): void {
-    const { pins, frames, reads } = this.pager;
+    const { pins, frames, blocks, reads } = this.pager;
     pins.tick();
     const activity = this.#machine.lastApplied() + reads;
-    if (activity === this.#seenActivity) frames.shrink();
+    if (activity === this.#seenActivity) {
+      frames.shrink();
+      blocks.shrink();
+    }
     this.#seenActivity = activity;
   }
 

@@ -65,6 +65,8 @@ export interface EntryLocation {
  */
 export interface LogStore {
   readonly recovered: RecoveredLog;
+  /** Whether the store, and the results of `read`, have no use for lent memory once its entry is durable. @internal */
+  readonly copiesEntries?: boolean;
   /** Registers the listener for durability events. Called once, before the first `write`. */
   start(listener: LogStoreListener): void;
   write(write: LogWrite): void;

@@ -35,6 +35,14 @@ export function lengthAt(bytes: Uint8Array, at: number): number {
   return getUint32(bytes, at + 9);
 }
 
+/** Memory that `ValueBlocks` lends to several values. */
+export interface ValueBlock {
+  readonly memory: ArrayBuffer;
+  end: number;
+  /** The number of its values that have not been released. */
+  values: number;
+}
+
 /** A value that lies beside its leaf. A record and its events share one. */
 export class LargeValue implements Address {
   file = 0;
@@ -43,8 +51,11 @@ export class LargeValue implements Address {
   crc = 0;
   /** The value, until the file that holds it is durable. */
   bytes: Uint8Array | undefined;
+  /** Set if `bytes` will be reused. No view of them may then outlive a call into the tree. */
+  block: ValueBlock | undefined;
 
-  constructor(bytes: Uint8Array | undefined) {
+  constructor(bytes: Uint8Array | undefined, block?: ValueBlock) {
+    this.block = block;
     this.bytes = bytes;
     this.length = bytes === undefined ? 0 : bytes.length;
   }

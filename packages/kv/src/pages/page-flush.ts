@@ -63,8 +63,8 @@ export class TreeFlush implements PageFlush {
   commit(): readonly number[] {
     invariant(this.#isComplete, "a flush was committed before its last page");
     const space = this.#space;
-    const { cache } = space.pager;
-    for (const value of this.#values) value.bytes = undefined;
+    const { cache, blocks } = space.pager;
+    blocks.release(this.#values);
     for (const { page, isCold } of this.#pages) {
       settle(page);
       if (!space.isReplaced(page)) cache.add(page, page.memoryBytes, isCold);

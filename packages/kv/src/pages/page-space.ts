@@ -147,10 +147,14 @@ export class PageSpace {
     if (page.isStored || page.epoch === this.epoch) page.discard(pager.frames);
   }
 
-  /** Returns a large value for these bytes, which must not change. */
-  newValue(bytes: Uint8Array): LargeValue {
+  /** Returns a large value with these bytes. It copies them, unless it `keeps` them, and they never change. */
+  newValue(bytes: Uint8Array, keeps: boolean): LargeValue {
+    const { source, blocks } = this.pager;
     this.#changedBytes += bytes.length + overheadBytes;
-    return new LargeValue(bytes);
+    if (keeps) return new LargeValue(bytes);
+    // Without files, no checkpoint ever frees a block, and one value would keep all others in it alive.
+    if (source !== undefined && bytes.length <= blocks.valueBytesMax) return blocks.add(bytes);
+    return new LargeValue(bytes.slice());
   }
 
   /** Writes the address of `value` into a cell of a page of the current epoch. */

@@ -5,6 +5,7 @@ import { DamageList, pageDamage } from "./damage-list.js";
 import { FilePins } from "./file-pins.js";
 import type { Page } from "./page.js";
 import { Cached, Frames, PageCache } from "./page-cache.js";
+import { ValueBlocks } from "./value-blocks.js";
 
 /** The sizes of a store's pages, in bytes. They may differ between members and between runs. */
 export interface PageSizes {
@@ -36,6 +37,7 @@ export class Pager {
   readonly sizes: PageSizes;
   readonly cache: PageCache;
   readonly frames: Frames;
+  readonly blocks: ValueBlocks;
   readonly pins = new FilePins();
   readonly damage = new DamageList(() => this.source!);
   source: PageSource | undefined;
@@ -52,6 +54,10 @@ export class Pager {
     this.sizes = { ...given, changedBytesMax: Math.min(given.changedBytesMax, given.cacheBytes) };
     this.frames = new Frames(this.sizes.pageBytes);
     this.cache = new PageCache(this.sizes.cacheBytes, this.frames);
+    const { changedBytesMax, inlineBytesMax } = this.sizes;
+    const blockBytes = Math.max(Math.floor(changedBytesMax / blocksPerFlush), 64 * inlineBytesMax);
+    // Applying continues during a flush, up to 1.5 times the limit.
+    this.blocks = new ValueBlocks(blockBytes, 1.5 * this.changedBytesMax(Number.POSITIVE_INFINITY));
   }
 
   attach(source: PageSource): void {
@@ -83,9 +89,10 @@ export class Pager {
     return page;
   }
 
-  /** Returns the bytes of a large value, which fill their buffer unless they are unstored. */
+  /** Returns the bytes of a large value, which stay valid. They fill their buffer unless they are `value.bytes`. */
   value(value: LargeValue, isCold: boolean): Uint8Array {
-    if (value.bytes !== undefined) return value.bytes;
+    if (value.bytes !== undefined)
+      return value.block === undefined ? value.bytes : value.bytes.slice();
     const known = this.#values.get(value.file)?.get(value.offset);
     if (known !== undefined) {
       known.isUsed ||= !isCold;
@@ -197,6 +204,7 @@ class CachedValue extends Cached {
 
 /** Once the store has filled the headroom, its reserve holds five files of this part (rule: disk-reserve). */
 const filesPerHeadroom = 32;
+const blocksPerFlush = 32;
 const valueOverheadBytes = 400;
 /** A value is cached only if this many would fit. */
 const valuePart = 8;

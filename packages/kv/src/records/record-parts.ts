@@ -1,4 +1,5 @@
 import { varintSize } from "@d-engine/codec";
+import { lenderOf } from "@d-engine/codec/internal";
 import { invariant } from "@d-engine/core";
 import type { LargeValue } from "../pages/address.js";
 import { copyBytes, NO_BYTES, putVarint } from "../pages/bytes.js";
@@ -76,8 +77,8 @@ export class RecordParts implements RecordNumbers {
   }
 
   /**
-   * Sets the value. A large one is copied, because it would keep its whole buffer alive, unless it
-   * nearly fills the buffer and `mayKeep` says that those bytes never change.
+   * Sets the value. A large one would keep its whole buffer alive, so it may stay there only if it
+   * nearly fills the buffer, which is not lent, and `mayKeep` says that those bytes never change.
    */
   setValue(space: PageSpace, bytes: Uint8Array, from: number, to: number, mayKeep: boolean): this {
     if (to - from <= space.pager.sizes.inlineBytesMax) {
@@ -88,8 +89,9 @@ export class RecordParts implements RecordNumbers {
       return this;
     }
     const view = new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
-    const keeps = mayKeep && view.length * 8 >= bytes.buffer.byteLength * 7;
-    this.large = space.newValue(keeps ? view : view.slice());
+    const keeps =
+      mayKeep && view.length * 8 >= bytes.buffer.byteLength * 7 && lenderOf(bytes) === undefined;
+    this.large = space.newValue(view, keeps);
     this.bytes = NO_BYTES;
     this.from = 0;
     this.to = 0;
@@ -112,10 +114,10 @@ export class RecordParts implements RecordNumbers {
     return new Uint8Array(copies.memory, from, this.to - this.from);
   }
 
-  /** Returns the record. It reads a stored large value only when that is first used. */
+  /** Returns the record. It reads a stored large value, or copies one from its block, only when that is first used. */
   record(pager: Pager, isCold: boolean): KvRecord {
     const { large, createRevision, modRevision, version, lease } = this;
-    if (large !== undefined && large.bytes === undefined) {
+    if (large !== undefined && (large.bytes === undefined || large.block !== undefined)) {
       return new LazyRecord(this, large, pager, isCold);
     }
     const held = large?.bytes;

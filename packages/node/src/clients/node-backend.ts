@@ -108,6 +108,10 @@ export class NodeBackend implements Backend {
     return this.#atLeader(link, here, there, options);
   }
 
+  lendCommand(bytes: number): Uint8Array | undefined {
+    return this.#node.driver.lendCommand(bytes);
+  }
+
   #writeHere<T>(
     command: Uint8Array,
     finish: (outcome: WriteOutcome) => T,

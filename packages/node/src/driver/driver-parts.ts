@@ -21,6 +21,7 @@ import type { Recovered } from "./recovery/recovery.js";
 import { Requests } from "./requests.js";
 import { Snapshots, type SnapshotsSetup } from "./snapshots/snapshots.js";
 import { TickFeed } from "./tick-feed.js";
+import { CommandPool } from "./writes/command-pool.js";
 
 /**
  * Constructs and wires the components of a node. Nothing runs until `loop.start` and
@@ -47,6 +48,7 @@ export class DriverParts<Result> {
   readonly takingPart: BootstrapGate;
   readonly places: MemberAddresses;
   readonly logTap: LogTap | undefined;
+  readonly commandPool: CommandPool;
 
   constructor(setup: DriverSetup<Result>, recovered: Recovered) {
     const { clock, raftOptions, options, transport, storage, logger = silentLogger } = setup;
@@ -59,6 +61,7 @@ export class DriverParts<Result> {
     this.node = node;
     this.damage = new DamageMonitor(setup, node);
     this.logTap = logTap;
+    this.commandPool = new CommandPool({ node, log, clock });
     this.time = new ClusterTime(clock, setup.stamps);
     this.time.restored(tail);
     this.takingPart = takingPart;

@@ -468,6 +468,11 @@ export class Driver<Result> {
     return this.#log.read(from, to, bytesMax);
   }
 
+  /** See `CommandPool`. The state machine must copy what it keeps of such a command. @internal */
+  lendCommand(bytes: number): Uint8Array | undefined {
+    return this.#parts.commandPool.lend(bytes);
+  }
+
   /** See `Snapshots.replaceLog`. @internal */
   replaceLog(): Promise<void> {
     return this.#parts.snapshots.replaceLog();

@@ -25,7 +25,8 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
   }
 
   entryApplied(entry: Entry, result: Result | undefined): void {
-    const { snapshots, requests, membership } = this.#parts;
+    const { snapshots, requests, membership, commandPool } = this.#parts;
+    commandPool.entryApplied(entry);
     snapshots.entryApplied(entry);
     requests.entryApplied(entry, result);
     if (entry.payload.kind === "config") membership.changed();
@@ -99,6 +100,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     this.#parts.damage.save();
     requests.tick();
     snapshots.tick();
+    this.#parts.commandPool.tick();
     if (lifecycle.state === "running") ticks.tick();
     this.endIfDone();
   }

@@ -115,6 +115,11 @@ export class SharedBackend implements Backend, WriteOrder {
     );
   }
 
+  lendCommand(bytes: number): Uint8Array | undefined {
+    const { hosted } = this.#engine;
+    return hosted && BackendClient.backendOf(hosted).lendCommand?.(bytes);
+  }
+
   beforeNextWrite(flush: (() => void) | undefined): void {
     this.#connection.writes.beforeNextWrite(flush);
   }

@@ -32,6 +32,8 @@ import { TermRuns } from "./term-runs.js";
  */
 export class FileLog implements LogStore {
   readonly recovered: RecoveredLog;
+  /** @internal */
+  readonly copiesEntries = true;
   readonly #map: LogMap;
   /** Terms of the log including queued writes, which may be ahead of the durable log. */
   readonly #encodedTerms: TermRuns;

@@ -1,6 +1,7 @@
+import { newLentMemory } from "@d-engine/codec/internal";
 import type { LogIndex } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { commandEntries } from "../testing/log-session.js";
+import { commandEntries, entryOf } from "../testing/log-session.js";
 import { SimulatedStorage } from "../testing/simulated-storage.js";
 
 it("reads all batches with one disk read, which starts synchronously", async () => {
@@ -26,5 +27,19 @@ it("reads all batches with one disk read, which starts synchronously", async () 
   expect(reads).toHaveLength(1);
   expect((await entries).map((entry) => entry.index)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
   expect(reads).toHaveLength(1);
+  await session.opened.close();
+});
+
+it("needs no lent memory once its entry is durable, even for a read that began earlier", async () => {
+  const session = await new SimulatedStorage(1).open();
+  const lender = { lend: () => undefined, giveBack: () => undefined };
+  const command = new Uint8Array(newLentMemory(100, lender)).fill(7);
+  const expected = [entryOf(1, 1, { kind: "command", command: command.slice() })];
+  const durable = session.persist({ entries: [entryOf(1, 1, { kind: "command", command })] });
+  const read = () => session.opened.log.read(1 as LogIndex, 2 as LogIndex, 1_000);
+  const early = await read();
+  await durable;
+  command.fill(0);
+  expect([early, await read()]).toEqual([expected, expected]);
   await session.opened.close();
 });

@@ -1,4 +1,5 @@
 import { plainEntry, Slab } from "@d-engine/codec";
+import { lenderOf } from "@d-engine/codec/internal";
 import { countWork, EngineError, type Entry, entryBytes, type LogIndex } from "@d-engine/core";
 import { getUint32 } from "../format/little-endian.js";
 import { ENTRY_LENGTH_BYTES, getRunTerm, RUN_HEAD_BYTES } from "../format/records.js";
@@ -58,7 +59,8 @@ export class LogReader {
     // affect them.
     const slices = from < durableTo ? this.#map.slices(from, durableTo, bytesMax) : [];
     const restFrom = Math.max(from, durableTo) as LogIndex;
-    const pending = restFrom < to ? this.#pending.entries(restFrom, to, bytesMax) : [];
+    const pending =
+      restFrom < to ? this.#pending.entries(restFrom, to, bytesMax).map(withOwnMemory) : [];
     if (slices.length === 0) return pending;
     return this.exclusively(() => this.#readSlices(slices, pending, durableTo, bytesMax));
   }
@@ -217,3 +219,10 @@ export class LogReader {
 /** Large enough for the batches of a 1 MiB read. */
 const bufferBytes = 1536 * 1024;
 const slabBytes = 64 * 1024;
+
+/** The reader may keep an entry for longer than its memory is lent (rule: reused-memory). */
+function withOwnMemory(entry: Entry): Entry {
+  const { payload } = entry;
+  if (payload.kind !== "command" || lenderOf(payload.command) === undefined) return entry;
+  return { ...entry, payload: { kind: "command", command: payload.command.slice() } };
+}

@@ -57,6 +57,11 @@ export abstract class BackendClient extends EncodingClient {
     }
   }
 
+  /** @internal */
+  protected lendCommand(bytes: number): Uint8Array | undefined {
+    return this.#backend.lendCommand?.(bytes);
+  }
+
   /** See `EngineClient.get`. */
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
     try {

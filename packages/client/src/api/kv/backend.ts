@@ -32,6 +32,8 @@ export interface Backend {
     finish: (outcome: KvWriteOutcome) => T,
     options: WriteOptions | undefined,
   ): Promise<T>;
+  /** See `CommandLender.lend`. Only a node in this thread can lend memory. */
+  lendCommand?(bytes: number): Uint8Array | undefined;
   /**
    * Reads one key faster than `read`, or returns `undefined` if it cannot. The key is not a copy.
    * The backend adds the caller's stack to errors.

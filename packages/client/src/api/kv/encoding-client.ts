@@ -8,6 +8,7 @@ import {
   type LeasePutCommand,
   Slab,
 } from "@d-engine/codec";
+import { LENT_BYTES_MIN, lenderOf } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 import { briefCopy, expectedArgument, keyArgument, valueArgument } from "../argument-bytes.js";
 import { isBoolean, isNumber } from "../arguments/checks.js";
@@ -45,6 +46,14 @@ export const commandSlab = new Slab();
  */
 export abstract class EncodingClient extends AbstractKvClient {
   protected readonly slab = commandSlab;
+  /** Only transactions borrow. The store keeps a large put's own buffer instead of copying its value. */
+  readonly #txnMemory: Pick<Slab, "take"> = {
+    take: (bytes) =>
+      (bytes >= LENT_BYTES_MIN ? this.lendCommand(bytes) : undefined) ?? this.slab.take(bytes),
+  };
+
+  /** See `Backend.lendCommand`. */
+  protected abstract lendCommand(bytes: number): Uint8Array | undefined;
 
   /**
    * Executes an encoded `WriteCommand` and resolves to `finish(outcome)`. The bytes must not be
@@ -120,7 +129,8 @@ export abstract class EncodingClient extends AbstractKvClient {
 
   /** @internal */
   execute(command: KvCommand | LeasePutCommand, options?: CallOptions): Promise<KvOutcome> {
-    return this.#encoded(() => encodeKvWrite(this.slab, command), kvOutcome, options);
+    const memory = command.kind === "txn" ? this.#txnMemory : this.slab;
+    return this.#encoded(() => encodeKvWrite(memory, command), kvOutcome, options);
   }
 
   /** @internal */
@@ -139,8 +149,19 @@ export abstract class EncodingClient extends AbstractKvClient {
     } catch (error) {
       return Promise.reject(encodingFailure(error));
     }
-    return traced(this.write(command, finish, options), options);
+    const written = this.write(command, finish, options);
+    return traced(
+      command.length < LENT_BYTES_MIN ? written : givingBack(command, written),
+      options,
+    );
   }
+}
+
+function givingBack<T>(command: Uint8Array, written: Promise<T>): Promise<T> {
+  return written.then((result) => {
+    lenderOf(command)?.giveBack(command);
+    return result;
+  });
 }
 
 /** Converts a `CodecError` to `INVALID_REQUEST`, since it is caused by the caller's arguments. */
