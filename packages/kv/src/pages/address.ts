@@ -39,7 +39,7 @@ export function lengthAt(bytes: Uint8Array, at: number): number {
 export interface ValueBlock {
   readonly memory: ArrayBuffer;
   end: number;
-  /** The number of its values that have not been released. */
+  /** The number of its values that are still in it. */
   values: number;
 }
 

@@ -89,10 +89,10 @@ export class Pager {
     return page;
   }
 
-  /** Returns the bytes of a large value, which stay valid. They fill their buffer unless they are `value.bytes`. */
+  /** Returns the bytes of a large value, which stay valid. They fill their buffer unless the store has kept a command's. */
   value(value: LargeValue, isCold: boolean): Uint8Array {
-    if (value.bytes !== undefined)
-      return value.block === undefined ? value.bytes : value.bytes.slice();
+    if (value.block !== undefined) this.blocks.detach(value);
+    if (value.bytes !== undefined) return value.bytes;
     const known = this.#values.get(value.file)?.get(value.offset);
     if (known !== undefined) {
       known.isUsed ||= !isCold;

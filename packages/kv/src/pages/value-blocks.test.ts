@@ -48,17 +48,20 @@ const large = (label: string) => label.padEnd(300, ".");
 /** Writes enough values and checkpoints to reuse every free block. */
 function churn(paged: PagedMachine): void {
   for (const count of [20, 100]) {
-    for (let at = 0; at < count; at++) applyNext(paged.machine, put(`other/${at}`, "x".repeat(300)));
+    for (let at = 0; at < count; at++)
+      applyNext(paged.machine, put(`other/${at}`, "x".repeat(300)));
     paged.checkpoint();
   }
 }
 
 describe("a large value that waits for its checkpoint", () => {
-  it("is read as a copy, which outlasts the reuse of its block", () => {
+  it("is copied once for all its readers, and outlasts the reuse of its block", () => {
     const paged = new PagedMachine(sizes);
     applyNext(paged.machine, put("k", large("first")));
+    for (const key of ["read", "unread"]) applyNext(paged.machine, put(key, large("first")));
     const value = paged.machine.get(bytes("k"))!;
-    const [read, unread] = [1, 2].map(() => paged.store.records.get("k")!);
+    expect(paged.machine.get(bytes("k"))).toBe(value);
+    const [read, unread] = ["read", "unread"].map((key) => paged.store.records.get(key)!);
     const ofRecord = recordValue(read!);
     churn(paged);
     expect([value, ofRecord, recordValue(unread!)].map(text)).toEqual(

@@ -4,9 +4,9 @@ import { LargeValue, type ValueBlock } from "./address.js";
  * Holds large values until their checkpoint, in blocks that it reuses (rule: reused-memory). A buffer
  * for each value would survive into the old generation, where V8 frees it long after that checkpoint.
  *
- * A block belongs to its values, and is reused once all of them have been released. A value that no
- * checkpoint stores is never released, because a view may still need it. Its block is left to the
- * garbage collector.
+ * A block belongs to its values, and is reused once all of them have been released or detached. A value
+ * that no checkpoint stores is never released, because a view may still need it. Its block is left to
+ * the garbage collector.
  */
 export class ValueBlocks {
   /** Larger values would leave too much of a block unused. */
@@ -44,17 +44,28 @@ export class ValueBlocks {
   release(values: readonly LargeValue[]): void {
     this.#dropSpare();
     for (const value of values) {
-      const { block } = value;
-      value.bytes = value.block = undefined;
-      if (block === undefined || --block.values > 0) continue;
-      block.end = 0;
-      if (block !== this.#current && this.#free.length < this.#freeMax) this.#free.push(block);
+      value.bytes = undefined;
+      this.#leaveBlock(value);
     }
+  }
+
+  /** Gives a value that has a block a buffer of its own, so that its readers can keep and share its bytes. */
+  detach(value: LargeValue): void {
+    value.bytes = value.bytes!.slice();
+    this.#leaveBlock(value);
   }
 
   /** Leaves the free blocks to the garbage collector. */
   shrink(): void {
     this.#free.length = 0;
+  }
+
+  #leaveBlock(value: LargeValue): void {
+    const { block } = value;
+    value.block = undefined;
+    if (block === undefined || --block.values > 0) return;
+    block.end = 0;
+    if (block !== this.#current && this.#free.length < this.#freeMax) this.#free.push(block);
   }
 
   /** A load that has turned to small values may never be idle, and so never call `shrink`. */
