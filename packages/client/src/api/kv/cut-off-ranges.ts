@@ -3,6 +3,7 @@ import type {
   RangeQuery,
   RangeResult,
   TxnCommand,
+  TxnOperation,
   TxnOperationResult,
   TxnResult,
 } from "@d-engine/codec";
@@ -31,6 +32,15 @@ interface Executed {
 
 /** For each range result that was cut off: the whole result, or why it could not be read. */
 export type Rereads = ReadonlyMap<RangeResult, RangeResult | EngineError>;
+
+/** Whether any branch has a range step. */
+export function hasRangeStep({ success, failure }: TxnCommand): boolean {
+  return success.some(reads) || failure.some(reads);
+}
+
+function reads(operation: TxnOperation): boolean {
+  return operation.kind === "range" || (operation.kind === "txn" && hasRangeStep(operation));
+}
 
 /** Whether the size limit has cut off any range step of the branch that ran. */
 export function hasCutOffRange(txn: TxnCommand, { succeeded, results }: TxnResult): boolean {

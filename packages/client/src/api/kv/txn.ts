@@ -2,7 +2,7 @@ import { type TurnClaim, withTurnClaim } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
-import { hasCutOffRange, rereadCutOffRanges } from "./cut-off-ranges.js";
+import { hasCutOffRange, hasRangeStep, rereadCutOffRanges } from "./cut-off-ranges.js";
 import type { KvPort } from "./kv-port.js";
 import {
   checkTxnParts,
@@ -66,20 +66,18 @@ export class Txn {
   /** Runs the transaction as one write. Resolves once it is durable on a majority and applied. */
   async commit(options?: CallOptions): Promise<TxnResult> {
     checkCommit(options);
-    const plain = txnCommand(this.#parts, this.#port.dateShiftMs);
-    const command = this.#claim === undefined ? plain : withTurnClaim(plain, this.#claim);
-    // A transaction with a claim has read first.
-    const bounds = this.#claim === undefined ? options : { ...options, mayBePassed: true };
-    const { revision, detail } = await this.#port.execute(command, bounds);
+    const { outcome, reading } = this.#send(options);
+    const { revision, detail } = await outcome;
     if (detail?.kind !== "txn") {
       throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
         outcome: "unknown",
       });
     }
     if (detail.retryNow) return { succeeded: false, results: [], revision, retryNow: true };
-    const rereads = hasCutOffRange(command, detail)
-      ? await rereadCutOffRanges(this.#port, command, { result: detail, revision }, options)
-      : undefined;
+    const rereads =
+      reading !== undefined && hasCutOffRange(reading, detail)
+        ? await rereadCutOffRanges(this.#port, reading, { result: detail, revision }, options)
+        : undefined;
     return { succeeded: detail.succeeded, results: stepResultsOf(detail, rereads), revision };
   }
 
@@ -93,6 +91,16 @@ export class Txn {
     const txn = new Txn(this.#port, parts);
     txn.#claim = claim;
     return txn;
+  }
+
+  /** Returns the command only if it reads, because it holds a copy of each value that was given as text. */
+  #send(options: CallOptions | undefined) {
+    const plain = txnCommand(this.#parts, this.#port.dateShiftMs);
+    const command = this.#claim === undefined ? plain : withTurnClaim(plain, this.#claim);
+    // A transaction with a claim has read first.
+    const bounds = this.#claim === undefined ? options : { ...options, mayBePassed: true };
+    const outcome = this.#port.execute(command, bounds);
+    return { outcome, reading: hasRangeStep(command) ? command : undefined };
   }
 
   #with(added: TxnParts): Txn {
