@@ -84,6 +84,14 @@ it("completes ranges in the nested branch that ran, up to their limit", async ()
   expect(read).toMatchObject({ count: 3, more: true });
 });
 
+it("completes ranges if the only ones are in a nested else", async () => {
+  await client.put("small", "s");
+  const never = [{ key: "small", exists: false }];
+  const nested: TxnStep = { kind: "txn", if: never, else: [await budgetEater(), range("small")] };
+  const [result] = (await client.txn().then(nested).commit()).results;
+  expect(shown((result?.kind === "txn" && result.results[1]) as KeyRange)).toEqual(["s1"]);
+});
+
 it("does not read again if only the step's own limit has left keys out", async () => {
   for (const name of ["a", "b"]) await client.put(`few/${name}`, name);
   const query = vi.spyOn(client, "query");
