@@ -33,7 +33,7 @@ export abstract class BackendClient extends EncodingClient {
   #closed: Promise<void> | undefined;
 
   constructor(backend: Backend) {
-    super();
+    super(backend);
     this.#backend = backend;
     this.clock = backend.clock;
   }
@@ -55,11 +55,6 @@ export abstract class BackendClient extends EncodingClient {
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  /** @internal */
-  protected lendCommand(bytes: number): Uint8Array | undefined {
-    return this.#backend.lendCommand?.(bytes);
   }
 
   /** See `EngineClient.get`. */

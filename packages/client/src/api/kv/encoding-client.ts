@@ -17,6 +17,7 @@ import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../cl
 import type { CompareAndSwapOptions, PutOptions } from "../engine-client.js";
 import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
+import type { Backend } from "./backend.js";
 import type { KvOutcome, KvWriteOutcome, WriteOptions } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
@@ -47,13 +48,16 @@ export const commandSlab = new Slab();
 export abstract class EncodingClient extends AbstractKvClient {
   protected readonly slab = commandSlab;
   /** Only transactions borrow. The store keeps a large put's own buffer instead of copying its value. */
-  readonly #txnMemory: Pick<Slab, "take"> = {
-    take: (bytes) =>
-      (bytes >= LENT_BYTES_MIN ? this.lendCommand(bytes) : undefined) ?? this.slab.take(bytes),
-  };
+  readonly #txnMemory: Pick<Slab, "take">;
 
-  /** See `Backend.lendCommand`. */
-  protected abstract lendCommand(bytes: number): Uint8Array | undefined;
+  constructor(lender: Pick<Backend, "lendCommand">) {
+    super();
+    this.#txnMemory = {
+      take: (bytes) =>
+        (bytes >= LENT_BYTES_MIN ? lender.lendCommand?.(bytes) : undefined) ??
+        this.slab.take(bytes),
+    };
+  }
 
   /**
    * Executes an encoded `WriteCommand` and resolves to `finish(outcome)`. The bytes must not be
