@@ -50,7 +50,7 @@ export abstract class EncodingClient extends AbstractKvClient {
   /** Only transactions borrow. The store keeps a large put's own buffer instead of copying its value. */
   readonly #txnMemory: Pick<Slab, "take">;
 
-  constructor(lender: Pick<Backend, "lendCommand">) {
+  constructor(lender: Pick<Backend, "lendCommand"> = {}) {
     super();
     this.#txnMemory = {
       take: (bytes) =>
