@@ -30,12 +30,12 @@ export class GroupPermits {
     const store = this.#store;
     const group = job.record.group!;
     const first = this.#newPermit(group, rate, revision);
-    const isTaken = await this.#writes.apply(membership, {
+    const change = {
       conditions: [atMost(RELATIVE_KEYS.groupPermits(group), rate.max - 1)],
       writes: [{ ...first.write, key: store.keys.relative(first.write.key) }],
       hasRevision: false,
-    });
-    if (isTaken) return first.granted();
+    };
+    if (await this.#writes.apply(membership, change, "step")) return first.granted();
     const result = await store.move(async ({ draft }) => {
       const { retryAt } = await readRateUse(store, group, rate);
       if (retryAt !== undefined) return Math.min(retryAt, store.now() + retryMsMax);

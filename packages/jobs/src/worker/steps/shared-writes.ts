@@ -15,8 +15,8 @@ interface Batch {
 }
 
 /**
- * The keys and data in one exchange. A change that does not fit begins another. The store refuses a
- * command with over 1,024 fields, and a change with one key has seven.
+ * The keys and data in one exchange. A change that does not fit begins another. An older store
+ * refuses a command with over 1,024 fields, and a change with one key has seven.
  */
 const batchMax = {
   step: { writes: 16, chars: 16_384 },
