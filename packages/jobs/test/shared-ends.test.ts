@@ -130,3 +130,38 @@ it("admits a job that joins its group while the job before it ends", async () =>
   await jobs.result("a");
   expect(await jobs.result("b")).toBe("b");
 });
+
+it.for(["g", "\0", "\\u0000"])(
+  "adds jobs to the group %j in order, behind other jobs",
+  async (group) => {
+    const { engine, client, jobs } = await testQueue();
+    await jobs.add("first", { group: "other" });
+    await queue(client, "q").add("plain");
+    const before = (await engine.metrics()).readsLinearizable;
+    const added = [await jobs.add("a", { group }), await jobs.add("b", { group })];
+    if (group === "g") expect((await engine.metrics()).readsLinearizable).toBe(before);
+    expect(await jobs.cancel((await jobs.add("canceled", { group: "alone" })).id)).toBe(true);
+    const seen: unknown[] = [];
+    jobs.work(({ data }) => void seen.push(data));
+    await jobs.result(added[1]!.id);
+    expect(seen).toEqual(["first", "plain", "a", "b"]);
+  },
+);
+
+it("ends 128 jobs in one exchange", async () => {
+  const bed = await testQueue();
+  await together(bed, 128, () => undefined);
+  const { entries } = await bed.client.range({ prefix: "_coordination/jobs/q/completed/" });
+  expect([entries.length, new Set(entries.map((one) => one.modRevision)).size]).toEqual([128, 1]);
+});
+
+it("removes the unread signal of a child that has completed without steps", async () => {
+  const { client, jobs, keys } = await testQueue();
+  const kids = queue(client, "kids");
+  await kids.configure({ keep: { completed: { count: 0 } } });
+  const worker = kids.work(({ id }) => kids.send(id, "unread"));
+  jobs.work((job) => job.child("only", kids, null));
+  await jobs.result((await jobs.add(null)).id);
+  await worker.close();
+  expect((await keys()).filter((key) => key.startsWith("kids/"))).toEqual([]);
+});

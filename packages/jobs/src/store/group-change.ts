@@ -130,12 +130,8 @@ export class GroupChange {
     if (head !== undefined && retryAt === undefined)
       branches.push(this.#admission(basis, head, defers ? [...isOpen, ...isHead] : isOpen));
     else if (head === undefined && defers) branches.push(new Draft(isHead));
-    if (defers || (groupRate && head)) {
-      const deferral = this.#defer(new Draft(isOpen), basis, retryAt ?? store.now());
-      // An exchange tells alternatives by their common key.
-      for (const key of deferral.writes.keys()) branches[0]?.delete(key);
-      branches.push(deferral);
-    }
+    if (defers || (groupRate && head))
+      branches.push(this.#defer(new Draft(isOpen), basis, retryAt ?? store.now()));
     this.#draft.choose(branches);
   }
 

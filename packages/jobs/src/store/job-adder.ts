@@ -98,7 +98,9 @@ export class JobAdder {
     const mayBeNamed = known !== undefined && hasReplica(this.#store.client);
     const added =
       known !== undefined &&
-      (plain.fits(jobs) || (plain.fits(jobs, mayBeNamed) && (await seemFree(this.#store, jobs))))
+      (plain.fits(jobs, { mayBeGrouped: true }) ||
+        (plain.fits(jobs, { mayBeNamed, mayBeGrouped: true }) &&
+          (await seemFree(this.#store, jobs))))
         ? await plain.add(jobs, known, (command) =>
             session.use((client) => exchange(client, command)),
           )

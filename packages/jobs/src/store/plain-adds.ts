@@ -1,13 +1,13 @@
 import {
   EXCHANGE_ENTRIES_MAX,
   type Exchange,
-  type ExchangeCondition,
   type Exchanged,
-  type ExchangeWrite,
+  txnParts,
 } from "@d-engine/client/internal";
 import type { AddResult } from "../api/job-types.js";
-import { atMost, ExchangeSupport, unchanged } from "../core/exchanges.js";
+import { ExchangeSupport } from "../core/exchanges.js";
 import { newOrder, STORE_REVISION, sortable } from "../core/sortable.js";
+import { commitAsExchange } from "./commit-as-exchange.js";
 import type { Basis } from "./draft.js";
 import { changed } from "./job-record.js";
 import { outlastOutage } from "./outlast-outage.js";
@@ -22,7 +22,7 @@ export const PLAIN_BYTES_MAX = 256 * 1024;
 const learnMsMax = 25_000;
 
 /**
- * Adds jobs that have no group, delay, deadline or `dedupe` key in one round trip. A transaction must first read the
+ * Adds jobs that have no delay, deadline or `dedupe` key in one round trip. A transaction must first read the
  * settings, the backlog and a revision. An exchange checks the first two, and the store fills in the third.
  */
 export class PlainAdds {
@@ -37,15 +37,13 @@ export class PlainAdds {
     this.#support = new ExchangeSupport(store.client);
   }
 
-  /** Whether one exchange can add `jobs`, given the settings. With `mayBeNamed`, they may have ids. */
-  fits(jobs: readonly PreparedJob[], mayBeNamed = false): boolean {
+  /** Whether one exchange can add `jobs`, given the settings. */
+  fits(jobs: readonly PreparedJob[], { mayBeNamed = false, mayBeGrouped = false } = {}): boolean {
     if (jobs.length > EXCHANGE_ENTRIES_MAX) return false;
     let bytes = 0;
     for (const { id, record } of jobs) {
-      if ((record.group ?? record.runAt ?? record.dedupe ?? record.deadline) !== undefined)
-        return false;
-      // The store would take a zero byte in an id for the place of the revision.
-      if (id !== undefined && (!mayBeNamed || /\0|\\u0000/.test(id))) return false;
+      if ((record.runAt ?? record.dedupe ?? record.deadline) !== undefined) return false;
+      if (!isUsable(id, mayBeNamed) || !isUsable(record.group, mayBeGrouped)) return false;
       bytes += record.bytes;
     }
     return (jobs.length === 1 || bytes <= PLAIN_BYTES_MAX) && this.#support.isAvailable;
@@ -71,43 +69,27 @@ export class PlainAdds {
     capacity = jobs.length,
   ): Promise<AddResult[] | undefined> {
     if (capacity > config.jobsMax) return undefined;
-    const { keys } = this.#store;
+    const { keys, clock } = this.#store;
     const change = new QueueChange(this.#store, { config, revision: STORE_REVISION });
-    const ids: string[] = [];
-    const free: ExchangeCondition[] = [];
-    for (const { id, record, json } of jobs) {
-      if (id === undefined) ids.push(change.addPlain(record, json));
-      else {
-        const nonce = newOrder(this.#store.clock, seen);
-        ids.push(change.addPlain(changed(record, { nonce }), json, id));
-        free.push(unchanged(RELATIVE_KEYS.job(id), 0), unchanged(RELATIVE_KEYS.unique(id), 0));
-      }
-    }
-    const writes: ExchangeWrite<string>[] = [];
-    for (const [whole, write] of change.draft.writes) {
-      const key = keys.relative(whole);
-      let value = write.kind === "put" ? write.value : undefined;
-      // In a record and in an entry, the first string that can have a zero byte is the job's order.
-      if (!key.startsWith(payloads)) value = value?.replace("\\u0000", "\0");
-      writes.push({ key, value, ttlMs: 0 });
-    }
-    const command = {
-      kind: "exchange",
-      waitMs: 0,
-      prefix: keys.prefix,
-      trims: [],
-      take: undefined,
-      conditions: [
-        unchanged(RELATIVE_KEYS.config, configRevision),
-        atMost(RELATIVE_KEYS.open, config.jobsMax - capacity),
-      ],
-      changes: [{ conditions: free, writes, hasRevision: true }],
-    } as const;
+    const { draft } = change;
+    draft.require(
+      { key: keys.config, modRevision: configRevision },
+      { key: { prefix: keys.open }, count: { less: config.jobsMax - capacity + 1 } },
+    );
+    const ids = jobs.map(({ id, record, json }) => {
+      // The store fills in only one revision for each value, and that of `next` has both an id and a key.
+      if (id === undefined)
+        return change.addPlain(record, json, record.group && newOrder(clock, seen));
+      draft.require({ key: keys.job(id), exists: false }, { key: keys.unique(id), exists: false });
+      return change.addPlain(changed(record, { nonce: newOrder(clock, seen) }), json, id);
+    });
+    if (jobs.some(({ record }) => record.group !== undefined)) await change.seal();
+    const command = commitAsExchange(txnParts(draft.conditions, draft.steps), keys.prefix);
+    if (command === undefined) return undefined;
     try {
-      const { revision, detail } = await send(command);
+      const { succeeded, revision } = await send(withRevisions(command));
       const order = sortable(revision - 1);
-      if (detail.applied[0])
-        return ids.map((id, at) => ({ id: jobs[at]!.id ?? order + id.slice(1), added: true }));
+      if (succeeded) return ids.map((id) => ({ id: id.replace("\0", order), added: true }));
     } catch (error) {
       if (!this.#support.refused(error)) throw error;
     }
@@ -116,4 +98,25 @@ export class PlainAdds {
   }
 }
 
+/** The store would take a zero byte in a name for the place of the revision. */
+function isUsable(name: string | undefined, isAllowed: boolean): boolean {
+  return name === undefined || (isAllowed && !/\0|\\u0000/.test(name));
+}
+
 const payloads = RELATIVE_KEYS.data("");
+
+/** In a record and in an entry, the first string that can have a zero byte is the job's order. */
+function withRevisions(command: Exchange): Exchange {
+  const changes = command.changes.map(({ conditions, writes }) => ({
+    conditions,
+    writes: writes.map(({ key, value, ttlMs }) => {
+      return {
+        key,
+        value: key.startsWith(payloads) ? value : value?.replace("\\u0000", "\0"),
+        ttlMs,
+      };
+    }),
+    hasRevision: true,
+  }));
+  return { ...command, changes };
+}

@@ -201,7 +201,7 @@ export class QueueChange {
     return id;
   }
 
-  /** Adds a job that has no group or delay, without checking for room or its id. Needs a given basis. */
+  /** Adds a job that has no delay, without checking for room or its id. Needs a given basis. */
   addPlain(record: JobRecord, json: string, id = this.order()): string {
     this.draft.put(this.store.keys.data(id), json);
     this.#enqueue(id, record);

@@ -2,13 +2,13 @@ import { type AbstractKvClient, exchange } from "@d-engine/client/internal";
 import { type Carrier, sendCommits, type UnsentCommit } from "@d-engine/coordination/internal";
 import { invariant } from "@d-engine/core";
 import { ExchangeSupport } from "../core/exchanges.js";
+import { commitAsExchange } from "../store/commit-as-exchange.js";
 import type { Basis } from "../store/draft.js";
 import type { QueueChange } from "../store/queue-change.js";
 import { queuesRoot } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
 import { countSharable } from "./claims.js";
-import { commitAsExchange } from "./commit-as-exchange.js";
 import { type Ending, endTogether, type Shortcut } from "./end-attempt.js";
 import type { RunningJob } from "./running-job.js";
 

@@ -9,32 +9,36 @@ import {
 } from "@d-engine/client/internal";
 import { unchanged } from "../core/exchanges.js";
 import type { Membership } from "../core/presence.js";
-import { type Span, spanOf } from "../store/queue-keys.js";
+import { type Span, spanOf } from "./queue-keys.js";
+
+type Change = ExchangeChange<string> & { readonly writes: ExchangeWrite<string>[] };
 
 /** An exchange may have 1,024 changes, conditions and writes each. */
 const partsMax = 1_024;
 
 /**
- * Returns the exchange that does what a commit of `JobChanges` does, at about half the cost. Returns
+ * Returns the exchange that does what a commit of job changes does, at about half the cost. Returns
  * `undefined` if a key lacks `prefix`, or the commit needs more than an exchange can do.
  *
  * A transaction tests all conditions first, but each change of an exchange sees those before it. So the
- * nested transactions go first. Each concerns a group of its own, and its branches exclude each other by
- * writing the same key.
+ * nested transactions go first. Each concerns a group of its own. An exchange skips a change that would write
+ * a key again, so branches exclude each other by a common key. If two have none, the later one creates a
+ * new key, which the earlier one can safely delete.
  */
 export function commitAsExchange(
   parts: Required<TxnParts>,
   prefix: string,
-  worker: Pick<Membership, "key" | "revision"> | undefined,
+  worker?: Pick<Membership, "key" | "revision">,
 ): Exchange | undefined {
   const conditions: ExchangeCondition[] = [];
   let hasWorker = false;
   for (const condition of parts.if) {
+    // An exchange cannot test that a key exists, but a worker knows the revision of its own.
     if (condition.key === worker?.key) hasWorker = true;
     else if (!addCondition(conditions, condition, prefix)) return undefined;
   }
   if (hasWorker) conditions.push(unchanged(worker!.key.slice(prefix.length), worker!.revision));
-  const changes: ExchangeChange<string>[] = [];
+  const changes: Change[] = [];
   const writes: ExchangeWrite<string>[] = [];
   for (const step of parts.then) {
     const isAdded =
@@ -49,16 +53,19 @@ export function commitAsExchange(
   return { kind: "exchange", waitMs: 0, prefix, conditions, changes, trims: [], take: undefined };
 }
 
-function addBranches(changes: ExchangeChange<string>[], first: TxnParts, prefix: string): boolean {
+function addBranches(changes: Change[], first: TxnParts, prefix: string): boolean {
   const from = changes.length;
   for (let branch: TxnParts | undefined = first; branch !== undefined;) {
     const conditions: ExchangeCondition[] = [];
     const writes: ExchangeWrite<string>[] = [];
     if (!branch.if!.every((one) => addCondition(conditions, one, prefix))) return false;
     if (!branch.then!.every((one) => addWrite(writes, one, prefix))) return false;
-    const excludes = (earlier: ExchangeChange<string>) =>
-      earlier.writes.some(({ key }) => writes.some((write) => write.key === key));
-    if (!changes.slice(from).every(excludes)) return false;
+    for (const earlier of changes.slice(from)) {
+      if (earlier.writes.some(({ key }) => writes.some((write) => write.key === key))) continue;
+      const [created] = writes;
+      if (created?.value === undefined) return false;
+      earlier.writes.push({ key: created.key, value: undefined, ttlMs: 0 });
+    }
     changes.push({ conditions, writes, hasRevision: false });
     const rest: readonly TxnStep[] = branch.else ?? [];
     if (rest.length === 1 && rest[0]!.kind === "txn") branch = rest[0];
