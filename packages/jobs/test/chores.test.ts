@@ -50,3 +50,25 @@ it("trims jobs with many steps a few at a time", async () => {
   expect(keys).toBeGreaterThan(2_500);
   expect(Math.max(...deletes.values())).toBeLessThanOrEqual(2_000);
 });
+
+it(
+  "leaves due jobs to another worker after a conflict",
+  withQueue(async (bed) => {
+    await bed.client.put("_coordination/jobs/q/live/worker/!first", '{"slots":1}');
+    await bed.jobs.pause();
+    const { client } = bed.work(() => undefined);
+    const [first] = await bed.jobs.addMany(numbers(30).map((data) => ({ data, delayMs: 1_000 })));
+    const range = client.range.bind(client);
+    let hasMoved = false;
+    client.range = async (keys, options) => {
+      const page = await range(keys, options);
+      if (String(keys).endsWith(`/job/${first!.id}`)) hasMoved = await bed.jobs.runNow(first!.id);
+      return page;
+    };
+    await bed.cluster.until(() => hasMoved);
+    await bed.cluster.advance(200);
+    expect((await bed.jobs.counts()).waiting).toBe(1);
+    await bed.cluster.advance(300);
+    expect((await bed.jobs.counts()).waiting).toBe(30);
+  }),
+);

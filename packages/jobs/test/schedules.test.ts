@@ -1,5 +1,5 @@
 import { transact } from "@d-engine/coordination";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { queue } from "../src/index.js";
 import { fillStore, testQueue } from "./engine-bed.js";
 import { numbers, type QueueBed, withQueue, withWarnings } from "./queue-bed.js";
@@ -208,11 +208,12 @@ it("misses no schedule because many others were due before it", async () => {
   );
   const { nextAt } = (await jobs.getSchedule("0"))!;
   await engine.skipTime(nextAt! - Date.now() + 1_000);
-  const events = jobs.events();
-  await events.ready();
+  const getMulti = client.getMulti.bind(client);
+  // The first transaction takes ten minutes.
+  vi.spyOn(client, "getMulti").mockImplementationOnce(async (...args) => {
+    await engine.skipTime(10 * minuteMs);
+    return await getMulti(...args);
+  });
   jobs.work(() => undefined);
-  await events.next();
-  await engine.skipTime(10 * minuteMs);
-  await expect.poll(async () => (await jobs.counts()).waiting).toBe(count);
-  await events.return!();
+  await expect.poll(async () => (await jobs.counts()).waiting, { timeout: 5_000 }).toBe(count);
 });

@@ -84,12 +84,19 @@ describe("hooks that end together", () => {
     expect((await bed.client.range({ prefix: "on/" })).count).toBe(1);
   });
 
-  it("admit only one job to an idle group", async () => {
-    const bed = await testQueue();
-    const next = queue(bed.client, "next");
-    await together(bed, 4, (job) => job.onComplete((tx) => next.add(null, { tx, group: "g" })));
-    expect((await bed.keys()).filter((key) => key.startsWith("next/slot/"))).toHaveLength(1);
-    expect((await next.counts()).waiting).toBe(4);
+  it("admit a job that one adds to the group of the other", async () => {
+    const { jobs } = await testQueue();
+    const added = gate();
+    await jobs.addMany([
+      { id: "last", data: 0, group: "g" },
+      { id: "adder", data: 0, group: "other" },
+    ]);
+    const add = (tx: Transaction) => jobs.add(0, { tx, id: "new", group: "g" }).then(added.open);
+    jobs.work((job) => job.onComplete(job.id === "adder" ? add : () => added.opened), {
+      concurrency: 2,
+    });
+    await jobs.result("adder");
+    await expect(jobs.result("new", { timeoutMs: 2_000 })).resolves.toBeUndefined();
   });
 
   it("run once, although another's writes are refused or its job is canceled", async () => {
@@ -156,12 +163,14 @@ it("ends 128 jobs in one exchange", async () => {
 });
 
 it("removes the unread signal of a child that has completed without steps", async () => {
-  const { client, jobs, keys } = await testQueue();
+  const { client, jobs, keys, until } = await testQueue();
   const kids = queue(client, "kids");
   await kids.configure({ keep: { completed: { count: 0 } } });
-  const worker = kids.work(({ id }) => kids.send(id, "unread"));
   jobs.work((job) => job.child("only", kids, null));
-  await jobs.result((await jobs.add(null)).id);
+  const parent = await jobs.add(null);
+  await until(parent.id, "delayed");
+  const worker = kids.work(({ id }) => kids.send(id, "unread"));
+  await jobs.result(parent.id);
   await worker.close();
   expect((await keys()).filter((key) => key.startsWith("kids/"))).toEqual([]);
 });
