@@ -151,8 +151,8 @@ export const jobsMutations = [
     name: "job-group-strands-an-arrival",
     breaks: "a job that is added while its group's last job ends still runs",
     file: "packages/jobs/src/store/group-change.ts",
-    find: "draft.require({ key: standby, count: this.#withdrawn.size })",
-    replace: "draft.require()",
+    find: "isHead: [{ key: { prefix }, count: entries.length }]",
+    replace: "isHead: []",
     tests: ["packages/jobs/test/races.test.ts"],
   },
   {
@@ -231,8 +231,8 @@ export const jobsMutations = [
     name: "crash-skips-on-failed",
     breaks: "onFailed commits with a final failure that a crash has caused",
     file: "packages/jobs/src/worker/maintenance.ts",
-    find: "failsJob && this.#setup.hasHook",
-    replace: "failsJob && !this.#setup.hasHook",
+    find: "failsJob && this.#setup.onFailed !== undefined",
+    replace: "failsJob && this.#setup.onFailed === undefined",
     tests: ["packages/jobs/test/failing.test.ts"],
   },
   {
@@ -271,8 +271,8 @@ export const jobsMutations = [
     name: "job-starts-after-its-permit",
     breaks: "the rate limit counts the starts of handlers",
     file: "packages/jobs/src/worker/queue-worker.ts",
-    find: "> claim.permit.startByMs",
-    replace: "> claim.permit.startByMs + 60_000",
+    find: "> permit.startByMs",
+    replace: "> permit.startByMs + 60_000",
     tests: ["packages/jobs/test/ways-out.test.ts"],
   },
   {

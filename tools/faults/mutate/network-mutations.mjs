@@ -15,8 +15,8 @@ export const networkMutations = [
     name: "cut-off-step-not-read-again",
     breaks: "a transaction returns whole ranges",
     file: "packages/client/src/api/kv/txn.ts",
-    find: "hasCutOffRange(command, detail)\n",
-    replace: "hasCutOffRange(command, detail) && revision < 0\n",
+    find: "hasCutOffRange(reading, detail)\n",
+    replace: "hasCutOffRange(reading, detail) && revision < 0\n",
     tests: ["packages/client/src/api/kv/cut-off-ranges.test.ts"],
   },
   {

@@ -33,5 +33,13 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "SubscribeOptions",
     "Subscription",
   ],
-  "d-engine/jobs": ["JobUndo", "UndoContext"],
+  "d-engine/jobs": [
+    "GroupLimits",
+    "JobSchedule",
+    "JobScheduleOptions",
+    "JobUndo",
+    "SchedulePage",
+    "SchedulesOptions",
+    "UndoContext",
+  ],
 };
