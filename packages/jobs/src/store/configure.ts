@@ -17,6 +17,9 @@ const groupsMax = 100;
 
 export async function configure(change: QueueChange, settings: ConfigChange): Promise<void> {
   const [before, after] = await update(change, (config) => changedConfig(config, settings));
+  // Only groups that run several jobs look at these keys, and delete them.
+  if (after.groupConcurrency === 1 && before.groupConcurrency > 1)
+    change.draft.clear(change.store.keys.starting(""));
   const isRaised = after.groupConcurrency > before.groupConcurrency;
   if (!isRaised && isDeepStrictEqual(before.groupRate, after.groupRate)) return;
   const { count } = await change.store.read(
