@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { withQueue } from "./queue-bed.js";
+import { numbers, withQueue } from "./queue-bed.js";
 
 // The tenants' model has found each of these.
 
@@ -14,5 +14,22 @@ it(
     bed.work(() => undefined);
     await bed.drained();
     expect(await bed.keys()).not.toContain("starting/g");
+  }),
+);
+
+it(
+  "admits the waiting groups when their rate is removed, if only an older worker is there to run them",
+  withQueue(async (bed) => {
+    const groups = numbers(101).map((at) => `g${at}`);
+    await bed.client.put("_coordination/jobs/q/live/worker/old", '{"slots":1}');
+    await bed.jobs.configure({ group: { rate: { max: 1, perMs: 60_000 } } });
+    const permits = groups.map((group) => `_coordination/jobs/q/permit/${group}/0`);
+    await Promise.all(permits.map((key) => bed.client.put(key, "0")));
+    await bed.jobs.addMany(groups.map((group) => ({ data: null, group })));
+    const countReady = async () =>
+      (await bed.keys()).filter((key) => key.startsWith("open/ready/")).length;
+    expect(await countReady()).toBe(0);
+    await bed.jobs.configure({ group: { rate: null } });
+    expect(await countReady()).toBe(groups.length);
   }),
 );

@@ -9,7 +9,7 @@ import { groupFailures } from "../inspect/scan/group-failures.js";
 import { sourceOf } from "../inspect/source-of.js";
 import { addJobs } from "../store/add-jobs.js";
 import { Bulk, type Repair } from "../store/bulk.js";
-import { configure } from "../store/configure.js";
+import { configureQueue } from "../store/configure.js";
 import { followJob } from "../store/follow-job.js";
 import { historySourceOf } from "../store/history-source.js";
 import { JobAdder } from "../store/job-adder.js";
@@ -728,6 +728,6 @@ export class Queue<Data = unknown, Result = unknown> {
 
   async #configure(settings: ConfigChange): Promise<void> {
     const store = this.#store;
-    await runningOn(store.client, () => store.move((change) => configure(change, settings)));
+    await runningOn(store.client, () => configureQueue(store, settings));
   }
 }

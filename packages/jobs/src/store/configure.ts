@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { putDue } from "./due-keys.js";
 import { textOf } from "./job-record.js";
+import { knowsDeadlines } from "./older-workers.js";
 import type { QueueChange } from "./queue-change.js";
 import {
   type ConfigChange,
@@ -11,22 +12,36 @@ import {
   storedConfig,
 } from "./queue-config.js";
 import { spanOf } from "./queue-keys.js";
+import type { QueueStore } from "./queue-store.js";
 
 /** The most groups that one transaction checks after a change of their limits. */
 const groupsMax = 100;
 
-export async function configure(change: QueueChange, settings: ConfigChange): Promise<void> {
+/** Changes the settings. Older workers do not look under `due/`, so unless all are newer, it checks the groups too. */
+export async function configureQueue(store: QueueStore, settings: ConfigChange): Promise<void> {
+  if (!(await store.move((change) => configure(change, settings)))) return;
+  const { entries } = await store.read({ prefix: store.keys.workers });
+  if (entries.length > 0 && entries.every(({ value }) => knowsDeadlines(value))) return;
+  for (let from: string | undefined = ""; from !== undefined;) {
+    const start: string = from;
+    from = await store.move((change) => advanceGroups(change, start));
+  }
+}
+
+/** Resolves to whether waiting groups must be checked, which it asks the workers to do. */
+export async function configure(change: QueueChange, settings: ConfigChange): Promise<boolean> {
   const [before, after] = await update(change, (config) => changedConfig(config, settings));
   // Only groups that run several jobs look at these keys, and delete them.
   if (after.groupConcurrency === 1 && before.groupConcurrency > 1)
     change.draft.clear(change.store.keys.starting(""));
   const isRaised = after.groupConcurrency > before.groupConcurrency;
-  if (!isRaised && isDeepStrictEqual(before.groupRate, after.groupRate)) return;
+  if (!isRaised && isDeepStrictEqual(before.groupRate, after.groupRate)) return false;
   const { count } = await change.store.read(
     { prefix: change.store.keys.standbys },
     { countOnly: true },
   );
   if (count > 0) checkGroupsLater(change, "");
+  return count > 0;
 }
 
 /** Keeps all jobs of the queue from starting before `time`. */
@@ -43,18 +58,24 @@ export async function holdOlderWorkers(change: QueueChange, time: number): Promi
 
 /** Lets groups use their new limits, starting at the standby key `from`, and leaves the rest for later. */
 export async function checkGroups(change: QueueChange, from: string): Promise<void> {
+  const rest = await advanceGroups(change, from);
+  if (rest !== undefined) checkGroupsLater(change, rest);
+}
+
+/** Resolves to where the remaining groups begin, if there may be any. */
+async function advanceGroups(change: QueueChange, from: string): Promise<string | undefined> {
   const { store } = change;
   const { standbys } = store.keys;
   let start = standbys + from;
   for (let count = 0; count < groupsMax; count++) {
     const span = { ...spanOf(standbys), start };
     const [first] = (await store.read(span, { limit: 1, keysOnly: true })).entries;
-    if (first === undefined) return;
+    if (first === undefined) return undefined;
     const group = decodeURIComponent(textOf(first.key).slice(standbys.length).split("/")[0]!);
     change.group(group).advance();
     start = spanOf(store.keys.standby(group)).end;
   }
-  checkGroupsLater(change, start.slice(standbys.length));
+  return start.slice(standbys.length);
 }
 
 function checkGroupsLater(change: QueueChange, from: string): void {
