@@ -33,3 +33,18 @@ it(
     expect(await countReady()).toBe(groups.length);
   }),
 );
+
+it(
+  "completes a job whose handler returns before its deadline, although its journal is stored after that",
+  withQueue(async (bed) => {
+    const { cluster } = bed;
+    const { id } = await bed.jobs.add(null, { deadline: new Date(cluster.clock.wallMs() + 2_000) });
+    bed.work(async (job) => {
+      // The end of the wait is stored with the next write of the journal.
+      await job.waitFor("never", { timeoutMs: 100 });
+      await cluster.pause(1, 3_000);
+      return "done";
+    });
+    expect(await bed.jobs.result(id)).toBe("done");
+  }),
+);

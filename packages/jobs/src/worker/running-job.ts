@@ -315,6 +315,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.span!.end(ending !== "recorded" ? ending : kind === "parked" ? "paused" : kind);
   }
 
+  onReturned(): void {
+    if (this.#deadline?.hasPassed !== false) return;
+    this.#deadline.stop();
+    this.#deadline = undefined;
+  }
+
   park(pause: Pause): void {
     if (this.outcome !== undefined) return;
     this.#end({ kind: "parked", pause });

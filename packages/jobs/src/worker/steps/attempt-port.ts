@@ -43,6 +43,8 @@ export interface AttemptPort<Data = unknown> {
   report(json: string): void;
   /** Reports what the handler is doing, in order with the calls of `steps`. */
   observe(activity: Activity): void;
+  /** Called when the handler has succeeded, and only its journal remains to be stored. */
+  onReturned?(): void;
   /** Ends the attempt, and delays the job until one of the waits has ended. */
   park(pause: Pause): void;
   /** Gives `attempt` a new copy of the job's data, which the handler may have changed. */

@@ -558,6 +558,7 @@ export class HandlerRun {
       if (this.journal === undefined) await this.#load();
       const decided = decide();
       const next = decided instanceof Promise ? await decided : decided;
+      if (next !== undefined && "value" in next) port.onReturned?.();
       if (!this.journal.isSaved && !port.signal.aborted) await this.journal.flush();
       if (next === undefined || !("originals" in next)) return next;
       await port.resetData();
