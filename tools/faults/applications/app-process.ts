@@ -40,6 +40,8 @@ export class AppProcess {
   engine: SharedEngine | undefined;
   /** When the process was asked to stop, if all were, and nothing else was wrong. */
   cleanStopMs: number | undefined;
+  /** When the process began to stop, or ended without that. */
+  stoppedMs = Number.POSITIVE_INFINITY;
   /** Keeps the process alive, as its HTTP server would. */
   readonly #server: Handle;
   readonly #sleepers = new Set<() => void>();
@@ -209,7 +211,10 @@ export class AppProcess {
   #become(state: AppProcess["state"]): void {
     this.state = state;
     this.note(state);
-    if (state !== "running") this.scene.lastExitMs = this.scene.world.nowMs;
+    if (state !== "running") {
+      this.scene.lastExitMs = this.scene.world.nowMs;
+      this.stoppedMs = Math.min(this.stoppedMs, this.scene.world.nowMs);
+    }
     this.onStateChange?.();
   }
 }

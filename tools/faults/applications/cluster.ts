@@ -100,6 +100,7 @@ export class Cluster {
     }
     this.#removal = "asked";
     scene.removed = member.machine;
+    scene.removedMs = scene.world.nowMs;
     member.retire();
     // Such a process would wait for a host, as it always does.
     for (const process of member.living) if (!process.program.settings.mayHost) process.stop();

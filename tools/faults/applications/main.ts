@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { option, printReport, progress, runTool, UsageError } from "@d-engine/harness";
 import { runInWorkers } from "@d-engine/simulator/internal";
-import { drawPlan, machinesOf } from "./plan.js";
+import { drawPlan, machinesOf, withTenants } from "./plan.js";
 import { type RunOutcome, runPlan } from "./run.js";
 import { RULES } from "./scene.js";
 import { LIB } from "./stage.js";
@@ -18,12 +18,13 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
     machines: option.integer("run only the seeds with this many machines: 1 or 3", undefined),
     lib: option.path("the lib/ to run, instead of this checkout's", undefined),
     beside: option.path("a lib/ that half of the processes run instead", undefined),
+    tenants: option.flag("run a queue with group limits, schedules and deadlines as the only task"),
     rules: option.text("A,B", "judge only these promises"),
     trace: option.flag("run only the first seed, and print what happens"),
     isolated: option.flag("with --trace, give each thread its own copy of every module"),
     json: option.json,
   },
-  async main({ seed, seeds, jobs, machines, lib, beside, rules, trace, isolated, json }) {
+  async main({ seed, seeds, jobs, machines, lib, beside, tenants, rules, trace, isolated, json }) {
     const libs = [lib ?? LIB, ...(beside === undefined ? [] : [beside])];
     const judged = rules?.split(",") ?? RULES;
     const unknown = judged.find((rule) => !RULES.some((known) => known === rule));
@@ -49,7 +50,7 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
     };
     if (trace) {
       sharing.isEnabled = !isolated;
-      const plan = drawPlan(seed);
+      const plan = tenants ? withTenants(drawPlan(seed), libs.length > 1) : drawPlan(seed);
       progress(JSON.stringify(plan));
       onOutcome(await runPlan(plan, libs, progress));
     } else {
@@ -59,7 +60,7 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
       await runInWorkers({
         jobs,
         workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
-        args: libs,
+        args: [tenants ? "tenants" : "usual", ...libs],
         next: () => chosen.next().value,
         onOutcome,
       });

@@ -2,6 +2,7 @@ import { Prng } from "@d-engine/simulator/internal";
 import type { SharedConfig } from "d-engine";
 import type { MachineTraits } from "./system/machine.js";
 import { addressOf } from "./system/network.js";
+import { drawTenantPlan, type TenantPlan } from "./tenants/tenant-plan.js";
 
 export const TASKS = [
   "writes",
@@ -12,7 +13,7 @@ export const TASKS = [
   "worker",
   "schedule",
 ] as const;
-export type TaskName = (typeof TASKS)[number] | "transactions" | "channels";
+export type TaskName = (typeof TASKS)[number] | "transactions" | "channels" | "tenants";
 
 /** A program that a supervisor keeps running. */
 export interface Program {
@@ -85,6 +86,8 @@ export interface Plan {
   readonly events: readonly PlannedEvent[];
   /** Whether the run ends with idle minutes, in which the disk must come to rest. */
   readonly rests: boolean;
+  /** Set if the programs run the tenants' queue instead of their usual tasks. */
+  readonly tenants?: TenantPlan;
 }
 
 /** Every fifth seed has three machines. */
@@ -122,6 +125,37 @@ export function drawPlan(seed: number): Plan {
     rests: machines === 1 && random.chance(0.04),
     delayMs: random.logUniform(0.05, 10),
   };
+}
+
+/**
+ * Keeps the machines and faults of a plan, and lets its programs run the tenants' queue. That draws from a
+ * stream of its own. `isMixed` says that some processes will run 0.5.0.
+ */
+export function withTenants(plan: Plan, isMixed: boolean): Plan {
+  const random = new Prng(plan.seed, 200);
+  const events = plan.events.map((event): PlannedEvent => {
+    const isAboutTasks = event.action.kind === "contest" || event.action.kind === "backlog";
+    const action = isAboutTasks ? drawFault(random, plan.programs.length) : event.action;
+    // A host of 0.5.0 may never respond again once it has run out of file descriptors.
+    const isTooHard = isMixed && action.kind === "exhaust";
+    return { ...event, action: isTooHard ? { ...action, kind: "block" } : action };
+  });
+  const faultsAtMs = events.map(({ atMs }) => atMs);
+  const fromMs = plan.machines === 1 ? 600 : 3_000;
+  const mayFillStore = random.chance(0.25);
+  const tenants = drawTenantPlan(random, {
+    fromMs,
+    toMs: Math.max(fromMs + 12_000, faultsAtMs.at(-1)! + 3_000),
+    actions: random.between(10, 30),
+    faultsAtMs,
+    mayUndo: !isMixed,
+    mayFillStore,
+  });
+  const programs = plan.programs.map((program): Program => {
+    const settings = { ...program.settings, ...(mayFillStore && { storeBytesMax: 2 ** 21 }) };
+    return { ...program, settings, tasks: ["tenants"] };
+  });
+  return { ...plan, events, programs, tenants };
 }
 
 /** A third of the runs use channels. They draw from their own stream, so the rest of a seed's plan stays. */

@@ -7,11 +7,13 @@ import { isClusterAction } from "./plan.js";
 import { type Finding, Scene } from "./scene.js";
 import { Supervisor } from "./supervisor.js";
 import { Network } from "./system/network.js";
+import { QUIET_MS } from "./tenants/tenants.js";
 import { Channels } from "./workloads/channels.js";
 import { readHistory } from "./workloads/history.js";
 import { Jobs } from "./workloads/jobs.js";
 import { LEASE_MS, Locks } from "./workloads/locks.js";
 import { Reads } from "./workloads/reads.js";
+import { TenantSites } from "./workloads/tenant-sites.js";
 import { Transactions } from "./workloads/transactions.js";
 import { Updates } from "./workloads/updates.js";
 import { Writes } from "./workloads/writes.js";
@@ -44,8 +46,12 @@ export async function runPlan(
   const run = new Run(scene, plan, libs);
   const crash = (error: unknown): void =>
     scene.report("crash", String(Object(error).stack ?? error));
+  const { stackTraceLimit } = Error;
+  // A failed attempt stores its stack, whose size would make a seed depend on how it is run.
+  if (plan.tenants) Error.stackTraceLimit = 0;
   process.on("unhandledRejection", crash);
   await run.play().catch(crash);
+  Error.stackTraceLimit = stackTraceLimit;
   process.off("unhandledRejection", crash);
   run.clear();
   return { seed: plan.seed, findings, counts, hash: world.trace.hash, simulatedMs: world.nowMs };
@@ -63,10 +69,13 @@ class Run {
   readonly #locks: Locks;
   readonly #jobs: Jobs;
   readonly #channels: Channels;
+  readonly #tenants: TenantSites | undefined;
+  readonly #libs: readonly string[];
 
   constructor(scene: Scene, plan: Plan, libs: readonly string[]) {
     this.#scene = scene;
     this.#plan = plan;
+    this.#libs = libs;
     this.#writes = new Writes(scene);
     this.#reads = new Reads(scene, this.#writes);
     this.#updates = new Updates(scene);
@@ -74,6 +83,9 @@ class Run {
     this.#locks = new Locks(scene);
     this.#jobs = new Jobs(scene, () => this.#writes.addedJobs);
     this.#channels = new Channels(scene, libs.length > 1);
+    this.#tenants =
+      plan.tenants &&
+      new TenantSites(scene, plan, plan.tenants, ({ program }) => this.#supervisorOf(program));
     const tasks: Record<TaskName, (process: AppProcess) => Promise<void>> = {
       writes: (process) => this.#writes.run(process),
       reads: (process) => this.#reads.run(process),
@@ -84,6 +96,7 @@ class Run {
       worker: (process) => this.#jobs.runWorker(process),
       channels: (process) => this.#channels.run(process),
       schedule: (process) => this.#jobs.runSchedule(process),
+      tenants: (process) => this.#tenants!.run(process),
     };
     const runTasks = (process: AppProcess): void => {
       for (const name of process.program.tasks)
@@ -111,7 +124,7 @@ class Run {
     const scene = this.#scene;
     const { world, troubles } = scene;
     for (const event of this.#plan.events) this.#schedule(event);
-    await world.run(this.#plan.events.at(-1)!.atMs + ambushMs);
+    await world.run(Math.max(this.#plan.events.at(-1)!.atMs + ambushMs, this.#tenants?.endMs ?? 0));
     const unsettled = () =>
       this.#supervisors.every(({ isSettled }) => isSettled)
         ? this.#cluster?.unfinished
@@ -123,8 +136,9 @@ class Run {
     await world.run(world.nowMs + 100);
     scene.isQuiet = true;
     if (!(await this.#await("progress", () => this.#unfinished))) return;
+    if (this.#tenants && !(await this.#finishTenants(this.#tenants))) return;
     if (this.#plan.rests) await this.#checkRest();
-    if (!(await this.#audit())) return;
+    if (!this.#tenants && !(await this.#audit())) return;
     for (const supervisor of this.#supervisors) supervisor.stop();
     await this.#await("stop", () => this.#living.map(({ name }) => `${name} runs`)[0]);
   }
@@ -216,24 +230,45 @@ class Run {
     scene.count("rests");
   }
 
-  /** Starts one more process, which reads the store, and checks all calls against it. */
+  /** Reads the store, and checks all calls against it. */
   #audit(): Promise<boolean> {
+    const isDone = this.#inNewProcess(this.#libs, async (process) => {
+      const history = await readHistory(process.client);
+      this.#reads.check(history, this.#writes.check(history));
+      this.#transactions.check(history);
+      this.#channels.check();
+      await this.#updates.check(process);
+    });
+    return this.#await("progress", () =>
+      isDone() ? undefined : "a new process cannot read the store",
+    );
+  }
+
+  async #finishTenants(tenants: TenantSites): Promise<boolean> {
+    const { world, troubles } = this.#scene;
+    await world.run(Math.max(world.nowMs, troubles.endMs + QUIET_MS));
+    const isDone = this.#inNewProcess(this.#libs.slice(0, 1), (process) => tenants.finish(process));
+    if (await world.run(world.nowMs + 5 * finishMs, isDone)) return true;
+    this.#scene.report("stall", "a new process cannot empty the queue");
+    return false;
+  }
+
+  /** Starts one more process for `work`. The returned function says whether that has succeeded. */
+  #inNewProcess(
+    libs: readonly string[],
+    work: (process: AppProcess) => Promise<void>,
+  ): () => boolean {
     let isDone = false;
     const supervisor = this.#supervisors.find(({ machine }) => machine !== this.#scene.removed)!;
     supervisor.spawn(
       { settings: { mayHost: true }, machine: supervisor.machine.number, tasks: [], startMs: 0 },
       async (process) => {
-        const history = await readHistory(process.client);
-        this.#reads.check(history, this.#writes.check(history));
-        this.#transactions.check(history);
-        this.#channels.check();
-        await this.#updates.check(process);
+        await work(process);
         isDone = true;
       },
+      libs,
     );
-    return this.#await("progress", () =>
-      isDone ? undefined : "a new process cannot read the store",
-    );
+    return () => isDone;
   }
 
   /** Runs until `unfinished` returns nothing. Reports its text if that takes too long without troubles. */

@@ -1,5 +1,6 @@
 import { World } from "@d-engine/simulator/internal";
 import type { Machine } from "./system/machine.js";
+import { TENANT_RULES } from "./tenants/evidence.js";
 import { Troubles } from "./troubles.js";
 
 /** The promises that a run checks. docs/internals/testing.md explains them. */
@@ -14,6 +15,7 @@ export const RULES = [
   "stop",
   "rest",
   "crash",
+  ...TENANT_RULES,
 ] as const;
 export type Rule = (typeof RULES)[number];
 
@@ -44,8 +46,9 @@ export class Scene {
   hasExchangesSinceMs: number | undefined;
   /** When a member first stopped taking part. */
   firstFailoverMs = Number.POSITIVE_INFINITY;
-  /** The machine whose member is being removed, or has been. */
+  /** The machine whose member is being removed, or has been, and since when. */
   removed: Machine | undefined;
+  removedMs = Number.POSITIVE_INFINITY;
   readonly #print: ((line: string) => void) | undefined;
 
   constructor(print: ((line: string) => void) | undefined) {

@@ -78,10 +78,10 @@ export class Supervisor {
     for (const process of this.living) process.stop();
   }
 
-  /** Starts a process that is not restarted. */
-  spawn(program: Program, runTasks: (process: AppProcess) => void): AppProcess {
+  /** Starts a process that is not restarted, with one of `libs`. */
+  spawn(program: Program, runTasks: (process: AppProcess) => void, libs = this.#libs): AppProcess {
     const process = new AppProcess(this.#scene, this.machine.spawn(), program);
-    const lib = this.#random.pick(this.#libs);
+    const lib = this.#random.pick(libs);
     this.living.add(process);
     process.note(`starts ${lib} with ${JSON.stringify(program)}`);
     process.onStateChange = () => {

@@ -36,6 +36,10 @@ export const FAILOVER_MS = 2_500;
 export class Troubles {
   readonly #all: Trouble[] = [];
 
+  get all(): readonly Trouble[] {
+    return this.#all;
+  }
+
   /** The time at which the last trouble ends. */
   get endMs(): number {
     return Math.max(0, ...this.#all.map(({ toMs }) => toMs));

@@ -1,6 +1,11 @@
-/** Runs the seeds that `main.ts` sends. The arguments are the builds to load. */
+/** Runs the seeds that `main.ts` sends. The arguments are the kind of tasks, and the builds to load. */
 import { serveSeeds } from "@d-engine/simulator/internal";
-import { drawPlan } from "./plan.js";
+import { drawPlan, withTenants } from "./plan.js";
 import { runPlan } from "./run.js";
 
-serveSeeds((seed) => runPlan(drawPlan(seed), process.argv.slice(2)));
+const [tasks, ...libs] = process.argv.slice(2);
+
+serveSeeds((seed) => {
+  const plan = drawPlan(seed);
+  return runPlan(tasks === "tenants" ? withTenants(plan, libs.length > 1) : plan, libs);
+});
