@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { EngineError } from "../../core/src/index.js";
 import { numbers, withQueue } from "./queue-bed.js";
 
 // The tenants' model has found each of these.
@@ -31,6 +32,22 @@ it(
     expect(await countReady()).toBe(0);
     await bed.jobs.configure({ group: { rate: null } });
     expect(await countReady()).toBe(groups.length);
+  }),
+);
+
+it(
+  "does not call stored settings refused if admitting the waiting groups fails",
+  withQueue(async (bed) => {
+    await bed.jobs.addMany(numbers(2).map((data) => ({ data, group: "g" })));
+    const range = bed.client.range.bind(bed.client);
+    bed.client.range = (keys, options) =>
+      JSON.stringify(keys).includes("live/worker/")
+        ? Promise.reject(new EngineError("CLUSTER_UNAVAILABLE", "no leader"))
+        : range(keys, options);
+    await expect(bed.jobs.configure({ group: { concurrency: 2 } })).rejects.toMatchObject({
+      code: "CLUSTER_UNAVAILABLE",
+      outcome: "unknown",
+    });
   }),
 );
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { EngineError, isEngineError } from "@d-engine/core";
 import { putDue } from "./due-keys.js";
 import { textOf } from "./job-record.js";
 import { knowsDeadlines } from "./older-workers.js";
@@ -20,11 +21,19 @@ const groupsMax = 100;
 /** Changes the settings. Older workers do not look under `due/`, so unless all are newer, it checks the groups too. */
 export async function configureQueue(store: QueueStore, settings: ConfigChange): Promise<void> {
   if (!(await store.move((change) => configure(change, settings)))) return;
-  const { entries } = await store.read({ prefix: store.keys.workers });
-  if (entries.length > 0 && entries.every(({ value }) => knowsDeadlines(value))) return;
-  for (let from: string | undefined = ""; from !== undefined;) {
-    const start: string = from;
-    from = await store.move((change) => advanceGroups(change, start));
+  try {
+    const { entries } = await store.read({ prefix: store.keys.workers });
+    if (entries.length > 0 && entries.every(({ value }) => knowsDeadlines(value))) return;
+    for (let from: string | undefined = ""; from !== undefined;) {
+      const start: string = from;
+      from = await store.move((change) => advanceGroups(change, start));
+    }
+  } catch (error) {
+    if (!isEngineError(error)) throw error;
+    const what =
+      "the settings are stored, but waiting groups may need a worker of 0.6.0 to continue";
+    const options = { cause: error, outcome: "unknown" } as const;
+    throw new EngineError(error.code, `configure: ${what}: ${error.message}`, options);
   }
 }
 
