@@ -72,3 +72,25 @@ it(
     expect((await bed.jobs.counts()).waiting).toBe(30);
   }),
 );
+
+it(
+  "keeps promoting due jobs after a conflict if no other worker has done it",
+  withQueue(async (bed) => {
+    await bed.client.put("_coordination/jobs/q/live/worker/!blocked", '{"slots":1}');
+    await bed.jobs.pause();
+    const { client } = bed.work(() => undefined);
+    const { id } = await bed.jobs.add(null, { delayMs: 1_000 });
+    const key = `_coordination/jobs/q/job/${id}`;
+    const range = client.range.bind(client);
+    let reads = 0;
+    client.range = async (keys, options) => {
+      const page = await range(keys, options);
+      // Every other attempt conflicts, as the first does while other transactions wait for their turns.
+      if (keys === key && ++reads % 2 === 1) await bed.client.put(key, page.entries[0]!.value);
+      return page;
+    };
+    await bed.cluster.advance(1_500);
+    expect(reads).toBe(2);
+    expect((await bed.jobs.counts()).waiting).toBe(1);
+  }),
+);

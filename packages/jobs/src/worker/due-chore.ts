@@ -50,7 +50,7 @@ const crowd = { entries: 20, patience: 15 };
 
 /**
  * Acts on the entries of an index at their times (rule: one-promoter). The queue's first worker does so at once.
- * Any other steps in only if the front of the index stands still, and stops at its first conflict.
+ * Any other steps in only if the front of the index stands still, and stops at a conflict that has moved it.
  */
 export class DueChore {
   readonly #setup: DueChoreSetup;
@@ -105,7 +105,7 @@ export class DueChore {
           ? await this.#patienceMs(first!.key, time, now)
           : 0;
     if (waitMs > 0) return this.#chore.request(waitMs);
-    const round = this.#round(now, noticedAt ?? now);
+    const round = this.#round(now, noticedAt ?? now, first!.key);
     await index.run(round);
     if (round.hasYielded) return this.request();
     this.#noticedAt = round.noticedAt;
@@ -125,8 +125,14 @@ export class DueChore {
     return this.#awaited.untilMs - clock.nowMs();
   }
 
-  #round(now: number, noticedAt: number): DueRound & { hasYielded: boolean } {
+  /** With `front`, the key of the first entry, the round may be left to a worker that removes it. */
+  #round(now: number, noticedAt: number, front?: string): DueRound & { hasYielded: boolean } {
     const { store, signal, batch, turnMs } = this.#setup;
+    // A conflict alone proves no progress: a commit also fails while another transaction waits for its turn.
+    const isOvertaken = async () =>
+      front !== undefined &&
+      turnMs() > 0 &&
+      (await this.#index.read({ limit: 1 })).entries[0]?.key !== front;
     const round = {
       now,
       noticedAt,
@@ -139,7 +145,7 @@ export class DueChore {
         let attempts = 0;
         return store[how](async (change, tx) => {
           // A full store repeats the change with its reserve.
-          if (!change.usesReserve && ++attempts > 1 && turnMs() > 0) {
+          if (!change.usesReserve && ++attempts > 1 && (await isOvertaken())) {
             round.hasYielded = true;
             return undefined;
           }
