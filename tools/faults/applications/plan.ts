@@ -133,12 +133,9 @@ export function drawPlan(seed: number): Plan {
  */
 export function withTenants(plan: Plan, isMixed: boolean): Plan {
   const random = new Prng(plan.seed, 200);
-  const events = plan.events.map((event): PlannedEvent => {
+  const events = plan.events.map((event) => {
     const isAboutTasks = event.action.kind === "contest" || event.action.kind === "backlog";
-    const action = isAboutTasks ? drawFault(random, plan.programs.length) : event.action;
-    // A host of 0.5.0 may never respond again once it has run out of file descriptors.
-    const isTooHard = isMixed && action.kind === "exhaust";
-    return { ...event, action: isTooHard ? { ...action, kind: "block" } : action };
+    return isAboutTasks ? { ...event, action: drawFault(random, plan.programs.length) } : event;
   });
   const faultsAtMs = events.map(({ atMs }) => atMs);
   const fromMs = plan.machines === 1 ? 600 : 3_000;

@@ -22,6 +22,7 @@ export class TenantSites {
   readonly #tenants: Tenants;
   readonly #supervisorOf: (process: AppProcess) => Supervisor;
   readonly #sites: ProcessSite[] = [];
+  readonly #lastActionMs: number;
 
   constructor(
     scene: Scene,
@@ -35,7 +36,12 @@ export class TenantSites {
     this.#tenants = new Tenants(tenants, new Prng(plan.seed, 201), scene);
     for (const { atMs, action } of tenants.actions)
       scene.world.scheduleAt(atMs, () => this.#tenants.act(action));
-    this.endMs = tenants.actions.at(-1)!.atMs + QUIET_MS;
+    this.#lastActionMs = tenants.actions.at(-1)!.atMs;
+    // The last process cannot read through a member that is still behind.
+    const lagEndsMs = plan.events.map(({ atMs, action }) =>
+      action.kind === "lag" ? atMs + action.durationMs : 0,
+    );
+    this.endMs = Math.max(this.#lastActionMs + QUIET_MS, ...lagEndsMs);
   }
 
   run(process: AppProcess): Promise<void> {
@@ -59,7 +65,7 @@ export class TenantSites {
   }
 
   #siteOf(process: AppProcess): Site {
-    const site = new ProcessSite(process, this.#supervisorOf(process), this.endMs - QUIET_MS);
+    const site = new ProcessSite(process, this.#supervisorOf(process), this.#lastActionMs);
     this.#sites.push(site);
     return site;
   }
