@@ -55,6 +55,19 @@ describe("ForwardingClient", () => {
     await settled(cluster, calls);
   });
 
+  it("writes on a new leader that has no other member to forward to", async () => {
+    const { cluster, leader } = await start();
+    const { client, connections } = clientOf(cluster, leader, leader);
+    const status = leader.node.status();
+    const members = status.configuration.members.filter(({ id }) => id === status.nodeId);
+    const configuration = { ...status.configuration, members };
+    // The removal of the others is in its log, but neither that nor its first entry is applied.
+    vi.spyOn(leader.node, "status").mockReturnValue({ ...status, configuration });
+    vi.spyOn(leader.node.driver, "leads", "get").mockReturnValue(false);
+    expect(await settled(cluster, client.put("key", "value"))).toEqual({ revision: 1 });
+    expect(connections()).toBe(0);
+  });
+
   it("supports every operation on a follower over a single connection", async () => {
     const { cluster, client, connections } = await start();
     const done = <T>(promise: Promise<T>) => settled(cluster, promise);

@@ -1,4 +1,4 @@
-import { type Clock, type EngineError, isEngineError } from "@d-engine/core";
+import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { LocalNode } from "../kv-node/local-node.js";
 
 export interface LeaderLinkSetup<Peers> {
@@ -38,19 +38,24 @@ export class LeaderLink<Peers extends { close(): Promise<void> }> {
     this.#setup = setup;
   }
 
+  /** False from when the last other member's removal is in this node's log, which is before it is applied. */
+  get hasPeers(): boolean {
+    return peerAddresses(this.#setup.node).length > 0;
+  }
+
   /** Runs the call here. If this node refuses it, which has no effect, forwards it. */
   atLeader<T, Options extends Timed>(
     here: () => Promise<T>,
     there: Forwarded<Peers, Options, T>,
     options: Options | undefined,
   ): Promise<T> {
-    const { node, clock, timeoutMs, isRefusal = mayBeForwarded } = this.#setup;
+    const { clock, timeoutMs, isRefusal = mayBeForwarded } = this.#setup;
     const deadlineMs = clock.nowMs() + (options?.timeoutMs ?? timeoutMs);
     const closings = this.#closings;
     return here().then(undefined, (error: unknown) => {
       if (closings !== this.#closings || !isRefusal(error)) throw error;
       const leftMs = deadlineMs - clock.nowMs();
-      if (leftMs < 1 || peerAddresses(node).length === 0) throw error;
+      if (leftMs < 1 || !this.hasPeers) throw error;
       return this.forward(there, { ...options, timeoutMs: leftMs } as Options);
     });
   }
@@ -61,6 +66,10 @@ export class LeaderLink<Peers extends { close(): Promise<void> }> {
     options: Options | undefined,
   ): Promise<T> {
     const { connect, sharesPeers, timeoutMs } = this.#setup;
+    if (this.#peers === undefined && !this.hasPeers) {
+      const message = "this node is about to be the only member; try again in a moment";
+      return Promise.reject(new EngineError("LEADER_CHANGED", message));
+    }
     this.#peers ??= connect();
     const timed = { ...(options as Options), timeoutMs: options?.timeoutMs ?? timeoutMs };
     const answer = there(this.#peers, timed);
@@ -83,8 +92,9 @@ export class LeaderLink<Peers extends { close(): Promise<void> }> {
 /** Returns the current addresses of the other members, with the leader's first. */
 export function peerAddresses(node: Pick<LocalNode, "status">): readonly string[] {
   const { configuration, nodeId, leaderId } = node.status();
-  return configuration.members
-    .filter(({ id }) => id !== nodeId)
+  const others = configuration.members.filter(({ id }) => id !== nodeId);
+  // The last other member may still lead while it is being removed.
+  return (others.length > 0 ? others : [...(configuration.leaving ?? [])])
     .sort((a, b) => Number(b.id === leaderId) - Number(a.id === leaderId))
     .map(({ address }) => address);
 }

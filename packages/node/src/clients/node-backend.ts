@@ -256,7 +256,8 @@ export class NodeBackend implements Backend {
     options: ReadOptions | undefined,
   ): Promise<T> {
     const { leads, serving } = this.#node.driver;
-    return leads || !serving ? link.atLeader(here, there, options) : link.forward(there, options);
+    if (leads || !serving || !link.hasPeers) return link.atLeader(here, there, options);
+    return link.forward(there, options);
   }
 
   #readHere<T>(
