@@ -83,7 +83,7 @@ describe("the all-in-one package", () => {
   it.each([
     { entry: "client", packages: client },
     { entry: "coordination", packages: recipes },
-    { entry: "jobs", packages: "client codec coordination core jobs" },
+    { entry: "jobs", packages: `${recipes} jobs` },
     { entry: "index", packages: `${client} ${recipes} ${engine}` },
   ])("reads only the code that $entry needs, and each file once", ({ entry, packages }) => {
     const code = `

@@ -52,7 +52,7 @@ export class LargeValue implements Address {
   /** The value, until the file that holds it is durable. */
   bytes: Uint8Array | undefined;
   /** Set if `bytes` will be reused. No view of them may then outlive a call into the tree. */
-  block: ValueBlock | undefined;
+  block?: ValueBlock | undefined;
 
   constructor(bytes: Uint8Array | undefined, block?: ValueBlock) {
     this.block = block;
