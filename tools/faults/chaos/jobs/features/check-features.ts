@@ -140,9 +140,14 @@ function* checkRetryTimes({ journal, store }: Evidence): Generator<Finding> {
     const isEarly = (run: EntryOf<"started">) =>
       run.queue === life.queue && run.token > claim!.end!.revision && run.atMs < dueMs;
     const pauses = !isThrown && entry.pauseQueue;
-    const early = (pauses ? journal.all("started") : journal.started.get(id)!).find(isEarly);
-    if (early !== undefined && (pauses || !wasHurried(journal, life.queue, atMs, early.atMs)))
-      yield ["delay", `${early.id} ran ${dueMs - early.atMs} ms early after ${id} ${entry.kind}`];
+    // A job that is canceled during its delay, and then retried, starts at once.
+    const revivedAt = life.revivals.find((revision) => revision > token) ?? Infinity;
+    const ownRuns = journal.started.get(id)!.filter((run) => run.token < revivedAt);
+    const early = (pauses ? journal.all("started") : ownRuns).find(isEarly);
+    if (early === undefined || (!pauses && wasHurried(journal, life.queue, atMs, early.atMs)))
+      continue;
+    const what = `${early.id} ran ${dueMs - early.atMs} ms early after ${id} ${entry.kind}`;
+    yield ["delay", `${what} at ${token}: ${storyOf(life)}`];
   }
 }
 
