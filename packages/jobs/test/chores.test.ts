@@ -82,15 +82,18 @@ it(
     const { id } = await bed.jobs.add(null, { delayMs: 1_000 });
     const key = `_coordination/jobs/q/job/${id}`;
     const range = client.range.bind(client);
-    let reads = 0;
+    let conflictMs = -Infinity;
     client.range = async (keys, options) => {
       const page = await range(keys, options);
-      // Every other attempt conflicts, as the first does while other transactions wait for their turns.
-      if (keys === key && ++reads % 2 === 1) await bed.client.put(key, page.entries[0]!.value);
+      // Only an immediate retry succeeds, as while other transactions wait for their turns.
+      if (keys === key && bed.now > conflictMs + 18) {
+        await bed.client.put(key, page.entries[0]!.value);
+        conflictMs = bed.now;
+      }
       return page;
     };
     await bed.cluster.advance(1_500);
-    expect(reads).toBe(2);
+    expect(conflictMs).toBeGreaterThan(0);
     expect((await bed.jobs.counts()).waiting).toBe(1);
   }),
 );
