@@ -326,7 +326,7 @@ export class WriteQueue {
         ? thrown
         : new EngineError("OUTCOME_UNKNOWN", "the write was canceled", { cause: thrown });
     const isUnknown = error.outcome === "unknown";
-    write.error = error;
+    write.error = write.session === undefined ? error : forCaller(error);
     write.state = !isUnknown ? "unapplied" : write.session === undefined ? "over" : "inDoubt";
     if (write.state === "over") this.#giveUp(write);
     if (error.code === "SESSION_EXPIRED") write.session?.expire(error);
@@ -502,6 +502,14 @@ async function writeAt(
   options: WriteOptions,
 ): Promise<KvWriteOutcome> {
   return await BackendClient.backendOf(host).write(command, writeOutcome, options);
+}
+
+/** The session is the queue's own, so its end must not look final to a caller whose time runs out. */
+function forCaller(error: EngineError): EngineError {
+  if (error.code !== "SESSION_EXPIRED" || error.outcome !== "rejected") return error;
+  const message =
+    "the store was out of reach until the write's session ended; the write had no effect";
+  return new EngineError("CLUSTER_UNAVAILABLE", message, { cause: error });
 }
 
 function passedError(cause: EngineError): EngineError {

@@ -269,6 +269,15 @@ describe("WriteQueue", () => {
     expect(queue.beginDirect(hosted)).toBeGreaterThan(0);
   });
 
+  it("reports an outage, not its own expired session, if no time is left to resend a write", async () => {
+    const { socket, tick, put } = setUp();
+    const a = put("a", { timeoutMs: 200 });
+    await tick(250);
+    socket.of("a").fail(new EngineError("SESSION_EXPIRED", "the session does not exist"));
+    await tick();
+    expect(a.error).toMatchObject({ code: "CLUSTER_UNAVAILABLE", outcome: "rejected" });
+  });
+
   it("times out and aborts waiting writes, and never sends them", async () => {
     const { socket, tick, put, putAll } = setUp();
     await putAll("a");
