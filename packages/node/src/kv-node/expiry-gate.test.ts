@@ -212,7 +212,11 @@ it("a follower with a backlog takes its reads to the leader", async () => {
   const expiresAt = new Date(clock.wallMs() + 60_000);
   await resolved(clock, new EmbeddedClient(leader()!.node).put("k", "v", { expiresAt }));
   await clock.advance(500);
-  const link = { atLeader: async () => "here", forward: async () => "at the leader" };
+  const link = {
+    hasPeers: true,
+    atLeader: async () => "here",
+    forward: async () => "at the leader",
+  };
   const backend = new NodeBackend(nodes.find((one) => one !== leader())!.node, link as never);
   expect(await backend.get("k", undefined)).toBe("here");
   clock.setWall(61_000);
