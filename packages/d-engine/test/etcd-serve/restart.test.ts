@@ -10,12 +10,14 @@ it("keeps the watch of an etcd3 client whose login is older than its TTL through
   const start = () => bed.start([...flags, "--auth-token-ttl=3"]);
   const first = await start();
   const auth = { username: "root", password: "secret-password" };
-  const anonymous = new Etcd3({ hosts: clientUrl });
+  // Otherwise a new client would share the connection of an old one, which may be waiting to reconnect.
+  const options = { hosts: clientUrl, grpcOptions: { "grpc.use_local_subchannel_pool": 1 } };
+  const anonymous = new Etcd3(options);
   bed.defer(() => anonymous.close());
   await anonymous.role("root").create();
   await (await anonymous.user("root").create(auth.password)).addRole("root");
   await anonymous.auth.authEnable();
-  const etcd = new Etcd3({ hosts: clientUrl, auth });
+  const etcd = new Etcd3({ ...options, auth });
   bed.defer(() => etcd.close());
   const heard: string[] = [];
   const watcher = await etcd.watch().key("config").create();
@@ -27,7 +29,7 @@ it("keeps the watch of an etcd3 client whose login is older than its TTL through
 
   await first.close();
   await start();
-  const writer = new Etcd3({ hosts: clientUrl, auth });
+  const writer = new Etcd3({ ...options, auth });
   bed.defer(() => writer.close());
   await writer.put("config").value("new");
   await expect.poll(() => heard).toEqual(["new"]);
