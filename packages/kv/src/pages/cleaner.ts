@@ -167,7 +167,7 @@ class Relocation {
         )
           continue;
         page = space.writable(page);
-        space.putValue(page, at, space.newValue(bytes!, true));
+        space.putValue(page, at, space.newValue(bytes!));
         this.#bytesLeft -= value.length;
         hasMoved = true;
       }

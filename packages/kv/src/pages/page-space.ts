@@ -148,7 +148,7 @@ export class PageSpace {
   }
 
   /** Returns a large value with these bytes. It copies them, unless it `keeps` them, and they never change. */
-  newValue(bytes: Uint8Array, keeps: boolean): LargeValue {
+  newValue(bytes: Uint8Array, keeps = true): LargeValue {
     const { source, blocks } = this.pager;
     this.#changedBytes += bytes.length + overheadBytes;
     if (keeps) return new LargeValue(bytes);
