@@ -206,6 +206,26 @@ describe("a new step", () => {
     }),
   );
 
+  it(
+    "that is being stored at the last attempt's timeout leaves the delay to the worker's backoff",
+    withQueue(async (bed) => {
+      const asked: string[] = [];
+      bed.work(
+        async (job) => {
+          if (job.attempt === 1) fail();
+          await job.step("slow", () => bed.cluster.advance(99.999));
+          return job.attempt;
+        },
+        { backoff: (_, job) => asked.push(`${job.attempt}/${job.attemptsMax}`) },
+      );
+      const options = { attempts: 2, timeoutMs: 100, backoff: { fixedMs: 60_000 } };
+      const { id } = await bed.jobs.add(null, options);
+      await bed.cluster.advance(10_000);
+      expect(asked).toEqual(["1/2", "2/3"]);
+      expect(await bed.jobs.get(id)).toMatchObject({ state: "completed", result: 3 });
+    }),
+  );
+
   it.each<[string, (job: Job<unknown>) => Promise<unknown>]>([
     [
       "is named after the attempt",

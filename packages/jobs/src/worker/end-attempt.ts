@@ -245,12 +245,12 @@ async function record<Data>(
 ): Promise<Ending> {
   const { claim, unsavedProgress } = running;
   const { id } = claim.job;
-  const outcome = running.outcome!;
   progress.hasCommitted = false;
   const loaded = await change.load(id);
   if (loaded?.claim?.token !== claim.job.claim.token) return "lost";
   // A cancellation, or a write that was in flight at a timeout, may have changed what the outcome means.
-  claim.job = { ...claim.job, record: loaded.record };
+  running.onRecordRead(loaded.record);
+  const outcome = running.outcome!;
   const writes = writesOf(running, onFailed);
   if (!loaded.claim.entry.isCanceled && writes.length > 0) {
     progress.isInWrites = true;

@@ -18,6 +18,7 @@ import {
   type EarlyPause,
   EXTENDED,
   isLinked,
+  type JobRecord,
   missingPart,
   parse,
   type StoredJob,
@@ -100,6 +101,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #isStopped = false;
   /** Whether the attempt itself must remove its job. */
   #isCanceled = false;
+  /** Whether the failure looked like the last, so that it has no delay for a retry. */
+  #lacksDelay = false;
   readonly #signal = new LazySignal();
   readonly #host: AttemptHost<Data>;
   #data: Data | undefined;
@@ -347,6 +350,14 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     }
   }
 
+  /** Takes over the stored record. A step that was being stored at the end may have earned a retry. */
+  onRecordRead(record: JobRecord): void {
+    this.claim.job = { ...this.claim.job, record };
+    if (!this.#lacksDelay || this.outcome?.kind !== "failed" || this.usesLastAttempt) return;
+    this.#lacksDelay = false;
+    this.outcome = { ...this.outcome, delayMs: this.#delayAfter(this.error) };
+  }
+
   warn(message: string): void {
     this.#host.reports.misuse(this.claim.job.id, message);
   }
@@ -483,7 +494,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   #failureOf(thrown: unknown): Outcome {
-    const { store, reports } = this.#host;
+    const { store } = this.#host;
     const { record } = this.claim.job;
     if (isCancellation(thrown) && !this.isUndoing) return { kind: "canceled" };
     if (isRetryLater(thrown)) {
@@ -498,9 +509,13 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
       step: failedStepOf(thrown),
       failedStepSince: since,
     } as const;
-    if (usesLastAttempt(failure, record)) return failure;
-    if (this.isUndoing) return { ...failure, delayMs: this.#tracker?.blamed?.delayMs };
-    return { ...failure, delayMs: reports.backoffMs(thrown, this.attempt) };
+    this.#lacksDelay = usesLastAttempt(failure, record);
+    return this.#lacksDelay ? failure : { ...failure, delayMs: this.#delayAfter(thrown) };
+  }
+
+  #delayAfter(thrown: unknown): number | undefined {
+    if (this.isUndoing) return this.#tracker?.blamed?.delayMs;
+    return this.#host.reports.backoffMs(thrown, this.attempt);
   }
 
   #end(outcome: Outcome, error?: unknown): void {
