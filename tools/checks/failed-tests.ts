@@ -36,5 +36,5 @@ export const failedTests: Reporter = {
 };
 
 function line(where: string, error: { readonly message: string } | undefined): string {
-  return `${where}: ${error?.message.replace(/\s+/g, " ").slice(0, 300)}\n`;
+  return `${where}: ${error?.message.replace(/\s+/g, " ").slice(0, 900)}\n`;
 }

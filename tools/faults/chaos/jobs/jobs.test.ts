@@ -24,6 +24,8 @@ it.concurrent.for(rounds)(
     const folder = mkdtempSync(join(tmpdir(), "d-engine-jobs-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const { summary, failures } = await runAnyRound({ planOptions, build, folder });
-    expect(failures.join("\n"), `${summary}\nreplay: ${replayCommand(planOptions)}\n`).toBe("");
+    // The summary of CI quotes only the start of the message.
+    const report = [...failures, summary, `replay: ${replayCommand(planOptions)}`];
+    expect(failures, report.join("\n")).toEqual([]);
   },
 );

@@ -18,7 +18,8 @@ describe("continuous backup under faults", () => {
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const options = { seed, layout, isQuick: true };
       const { summary, failures } = await runRound(options, folder);
-      expect(failures.join("\n"), `${summary}\nreplay: ${replayCommand(options)}\n`).toBe("");
+      const report = [...failures, summary, `replay: ${replayCommand(options)}`];
+      expect(failures, report.join("\n")).toEqual([]);
     },
   );
 });

@@ -140,9 +140,10 @@ function* checkRetryTimes({ journal, store }: Evidence): Generator<Finding> {
     const isEarly = (run: EntryOf<"started">) =>
       run.queue === life.queue && run.token > claim!.end!.revision && run.atMs < dueMs;
     const pauses = !isThrown && entry.pauseQueue;
-    // A job that is canceled during its delay, and then retried, starts at once.
-    const revivedAt = life.revivals.find((revision) => revision > token) ?? Infinity;
-    const ownRuns = journal.started.get(id)!.filter((run) => run.token < revivedAt);
+    // A job starts at once if it is canceled gracefully during its delay, or canceled and then retried.
+    const wakes = [...life.cancellations, ...life.revivals];
+    const wokenAt = Math.min(...wakes.filter((revision) => revision > claim!.end!.revision));
+    const ownRuns = journal.started.get(id)!.filter((run) => run.token < wokenAt);
     const early = (pauses ? journal.all("started") : ownRuns).find(isEarly);
     if (early === undefined || (!pauses && wasHurried(journal, life.queue, atMs, early.atMs)))
       continue;
@@ -249,8 +250,8 @@ function* checkEnd(life: Life, { journal, store, isDrained }: Evidence): Generat
     yield [isOrphan ? "orphan" : "ends", `${job} is still ${record.state}: ${why}`];
   } else if (last?.record?.state !== "completed") {
     const wasCanceled = journal.all("canceling").some((one) => one.id === id);
-    const stops = [orphanedAt!, ...(parent?.cancellations ?? [])];
-    if (!wasCanceled && !stops.some((at) => at > addedAt && at <= last!.revision))
+    const stops = [orphanedAt!, ...(parent ? cancellationsFor(parent, addedAt) : [])];
+    if (!wasCanceled && !stops.some((at) => at <= last!.revision))
       yield [
         "ends",
         `${job} has disappeared: ${storyOf(life)}; its parent: ${parent && storyOf(parent)}`,
@@ -260,6 +261,16 @@ function* checkEnd(life: Life, { journal, store, isDrained }: Evidence): Generat
     if (end !== last || end.record!.result !== resultJson(script))
       yield ["result", `${job} completed at ${end.revision} with ${end.record!.result}`];
   }
+}
+
+/**
+ * Returns the parent's graceful cancellations that reach a child. One that was stored before the child
+ * counts too, because a running parent adds children until it notices. It ends with the parent.
+ */
+function cancellationsFor({ cancellations, ends }: Life, childAddedAt: number): number[] {
+  return cancellations.filter(
+    (at) => !ends.some(({ revision }) => at <= revision && revision <= childAddedAt),
+  );
 }
 
 function markOf({ record }: Life["ends"][number]): string {
@@ -304,12 +315,13 @@ function wasHurried(
 }
 
 /** Lists the revisions at which a job has changed, since a failed round leaves no store behind. */
-function storyOf({ addedAt, claims, ends, revivals }: Life): string {
+function storyOf({ addedAt, claims, ends, revivals, cancellations }: Life): string {
   const events: [number, string][] = [
     [addedAt, "added"],
     ...claims.map(({ token }): [number, string] => [token, "claimed"]),
     ...ends.map(({ revision, record }): [number, string] => [revision, record?.state ?? "removed"]),
     ...revivals.map((revision): [number, string] => [revision, "revived"]),
+    ...cancellations.map((revision): [number, string] => [revision, "canceled gracefully"]),
   ];
   return events
     .sort(([a], [b]) => a - b)
