@@ -39,6 +39,8 @@ export const EFFECTS = "effects/";
 /** A cue that no kill has struck gives up after this long. */
 const cueMs = 3_000;
 const pollMs = 50;
+/** Each site numbers its reports, because a replay can call the handler again with the same token. */
+const reports = new WeakMap<Site, number>();
 
 /** Appends to a key, so that a repeated or misplaced commit shows in the store's history. */
 export async function writeEffect(tx: Transaction, key: string, label: string): Promise<void> {
@@ -55,7 +57,6 @@ export class PlainRun<Job extends Jobs.BatchJob<Script> = Jobs.BatchJob<Script>>
   protected readonly job: Job;
   protected readonly site: Site;
   protected readonly ofRun: { readonly id: string; readonly token: number };
-  #reports = 0;
 
   constructor(job: Job, queue: QueueName, site: Site) {
     const { id, token, attempt, data } = job;
@@ -80,7 +81,8 @@ export class PlainRun<Job extends Jobs.BatchJob<Script> = Jobs.BatchJob<Script>>
 
   protected report(isLast: boolean): void {
     const { data, token } = this.job;
-    const progress: Progress = { token, serial: ++this.#reports, isLast };
+    const progress: Progress = { token, serial: (reports.get(this.site) ?? 0) + 1, isLast };
+    reports.set(this.site, progress.serial);
     if (data.reportsProgress) this.job.progress(progress);
   }
 
