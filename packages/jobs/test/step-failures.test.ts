@@ -303,6 +303,64 @@ describe("retry", () => {
     expect(calls.join()).toBe("card,wallet,mail,text,mail,text");
   });
 
+  it.each([false, true])(
+    "does not take older steps for a reaction to a step that a deploy has added (refund: %s)",
+    async (refunds) => {
+      const { jobs, onError, until } = await testQueue();
+      const { calls, step } = services({ audit: 1 });
+      let isDeployed = false;
+      const handler = async (job: Job<unknown>) => {
+        if (isDeployed)
+          await step(job, "audit").catch(async (error) => {
+            if (refunds) await step(job, "refund");
+            throw error;
+          });
+        await step(job, "check");
+        await step(job, "charge");
+        await job.waitFor("go");
+      };
+      jobs.work(handler, { onError, stepDefaults: { attempts: 1 } });
+      const { id } = await jobs.add(null);
+      await until(id, "delayed");
+      isDeployed = true;
+      await jobs.send(id, "go");
+      await until(id, "failed");
+      if (refunds) return await expect(jobs.retry(id)).rejects.toThrow('ran step "refund" after');
+      await jobs.retry(id);
+      await jobs.result(id);
+      expect(calls.join()).toBe("check,charge,audit,audit");
+    },
+  );
+
+  it(
+    "adds a child again whose cancellation has reached a wait that a deploy has added",
+    withQueue(async (bed) => {
+      const { jobs, cluster } = bed;
+      let phase = "old";
+      bed.work(async (job) => {
+        if (job.data === "leaf") return phase === "repaired" ? "done" : job.sleep("rest", dayMs);
+        if (job.data === "child") {
+          if (phase !== "old") await job.sleep("added", 50);
+          return await job.child("leaf", jobs, "leaf");
+        }
+        const check = async () => {
+          await job.waitFor("go");
+          if (phase === "deployed") throw new PermanentFailure("broken");
+        };
+        return (await Promise.all([job.child("child", jobs, "child"), check()]))[0];
+      });
+      const { id } = await jobs.add("parent");
+      await cluster.advance(10_000);
+      phase = "deployed";
+      await jobs.send(id, "go");
+      await cluster.advance(10_000);
+      expect(await jobs.counts()).toMatchObject({ failed: 1, delayed: 0 });
+      phase = "repaired";
+      await jobs.retry(id);
+      expect(await jobs.result(id)).toBe("done");
+    }),
+  );
+
   it("needs fromStep after a refund, which renews the keys of the steps that may have been undone", async () => {
     const { jobs, onError, until } = await testQueue();
     const { calls, keys, step } = services({ ship: 1 });

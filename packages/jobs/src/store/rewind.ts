@@ -77,13 +77,14 @@ export async function planRewind(
         Array.from(forgotten, ({ key }) => key),
       )
     : undefined;
-  const isFollowed = (call: PastCall) => calls.some((one) => hasEffects(one) && isLater(one, call));
+  const isFollowed = (call: PastCall) =>
+    calls.some((one) => hasEffects(one) && mayReactTo(one, call));
   const apply = () => {
     for (const call of calls) {
       const isNamed = names.length === 0 ? call === culprit : named.includes(call);
       if (forgotten.has(call)) forget(change, job, call, isNamed);
       // The handler has not acted on a failure that no call has followed.
-      else if (isNamed || (hasFailed(call) && !kept.some((other) => isLater(other, call)))) {
+      else if (isNamed || (hasFailed(call) && !kept.some((other) => mayReactTo(other, call)))) {
         const entry = reopened(call.entry);
         const retried = entry.kind === "children" ? { ...entry, isRetried: true as const } : entry;
         draft.put(keys.entry(job.id, call.key), entryJson(retried));
@@ -150,14 +151,14 @@ function mayUndo(call: PastCall, failed: PastCall): boolean {
   return (
     (failed.kind === "children"
       ? isStep(call.entry) && call.entry.mayUndo === true
-      : hasEffects(call)) && isLater(call, failed)
+      : hasEffects(call)) && mayReactTo(call, failed)
   );
 }
 
 function followsCancellation(call: PastCall, calls: readonly PastCall[]): boolean {
   return (
     hasEffects(call) &&
-    calls.some((other) => other.entry.threw === "cancellation" && isLater(call, other))
+    calls.some((other) => other.entry.threw === "cancellation" && mayReactTo(call, other))
   );
 }
 
@@ -165,7 +166,14 @@ function hasEffects({ kind }: PastCall): boolean {
   return kind === "step" || kind === "failure" || kind === "children";
 }
 
-/** Whether the handler made `call` after it had got the outcome of `first`. */
+/** Like `isLater`, but a call that was made before a deploy added `first` has not seen its outcome. */
+function mayReactTo(call: PastCall, first: PastCall): boolean {
+  const { after, order, isInserted } = first.entry;
+  const isOlder = call.entry.after === after || (call.entry.order ?? Infinity) < (order ?? 0);
+  return isLater(call, first) && !(isInserted && isOlder);
+}
+
+/** Whether the handler makes `call` after it has got the outcome of `first`. */
 function isLater(call: PastCall, first: PastCall): boolean {
   if (call === first || call.entry.within) return false;
   const { after, order, isInserted } = first.entry;
