@@ -127,6 +127,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
       lastApplied: () => this.#lastApplied,
       disk: () => this.limits.room?.disk,
       restoreCheckpoint: () => this.restoreCheckpoint(),
+      reclaim: () => this.reclaim(),
     });
     this.limits = resolveKvLimits(limits);
     this.#admission = new CommandAdmission(this.limits);

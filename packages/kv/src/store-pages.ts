@@ -17,6 +17,16 @@ export interface PagedMachine {
   lastApplied(): LogIndex;
   disk(): PagedState["disk"];
   restoreCheckpoint(): StateRestoration;
+  reclaim(): boolean;
+}
+
+/** The store as it was when a pass of cleaning began. */
+interface CleaningPass {
+  readonly effort: CleaningEffort;
+  readonly index: LogIndex;
+  /** The number of events held. Compacted ones are dropped without a new entry. */
+  readonly events: number;
+  readonly garbage: number;
 }
 
 /** Connects a state machine's pages to a driver. @internal */
@@ -24,7 +34,7 @@ export class StorePages implements PagedState {
   readonly pager: Pager;
   readonly #machine: PagedMachine;
   #seenActivity = 0;
-  #lastPass: { effort: CleaningEffort; index: LogIndex; garbage: number } | undefined;
+  #lastPass: CleaningPass | undefined;
 
   constructor(pager: Pager, machine: PagedMachine) {
     this.pager = pager;
@@ -104,16 +114,21 @@ export class StorePages implements PagedState {
     this.#seenActivity = activity;
   }
 
+  reclaim(): boolean {
+    return this.#machine.reclaim();
+  }
+
   clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined {
     const { fileBytes, liveBytes } = this.counts;
     const garbage = fileBytes - liveBytes + this.freedBytes;
-    const [index, last] = [this.#machine.lastApplied(), this.#lastPass];
+    const [index, events] = [this.#machine.lastApplied(), this.forest.trees.events.size];
+    const last = this.#lastPass;
+    const isSame = last?.effort === effort && last.index === index && last.events === events;
     // A pass replaces branches in other files. With very long keys, that can waste as much as it
     // frees, and an idle store would be cleaned forever.
-    if (last?.effort === effort && last.index === index && garbage >= last.garbage)
-      return undefined;
+    if (isSame && garbage >= last.garbage) return undefined;
     const steps = this.forest.clean(effort, bytesMax);
-    if (steps !== undefined) this.#lastPass = { effort, index, garbage };
+    if (steps !== undefined) this.#lastPass = { effort, index, events, garbage };
     return steps;
   }
 

@@ -157,6 +157,20 @@ describe("cleaning", () => {
     paged.settle("busy");
     expect(paged.disk.files.size).toBe(2);
   });
+
+  it("continues without a write once more of a compacted history has been dropped", () => {
+    const paged = new PagedMachine({});
+    const { machine } = paged;
+    for (let at = 0; at < 30_000; at++) applyNext(machine, put(name(at % 100), "v".repeat(100)));
+    paged.checkpoint();
+    applyNext(machine, encodeKvWrite(new Slab(), { kind: "compact", revision: machine.revision }));
+    for (let step = 0; step < 2; step++) machine.reclaim();
+    paged.settle();
+    expect(paged.disk.bytes).toBeGreaterThan(2_000_000);
+    while (machine.reclaim());
+    paged.settle();
+    expect(paged.disk.bytes).toBeLessThan(50_000);
+  });
 });
 
 describe("a view", () => {

@@ -34,6 +34,7 @@ export function withSystemRecords(
     restore: () => wrapRestoration(inner.restore()),
     needs: (file) => inner.needs(file),
     tick: () => inner.tick(),
+    reclaim: () => inner.reclaim(),
     clean: (effort, bytesMax) => inner.clean(effort, bytesMax),
     scrub: () => inner.scrub(),
   };

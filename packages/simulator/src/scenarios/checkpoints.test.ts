@@ -204,6 +204,28 @@ describe("a node with page files", () => {
     await script.end();
   });
 
+  it("frees the pages of a long history that was compacted just before", async () => {
+    const script = await Script.startCalm({ voters: 1 });
+    const node = await script.leader();
+    const kv = node.kv!;
+    for (let round = 0; round < 600; round++) {
+      const success = Array.from({ length: 100 }, (_, at) => {
+        const [key, value] = [bytesOf(`k${at}`), bytesOf(`${round}/${at}`)];
+        return { kind: "put", key, value, lease: 0, ttlMs: 0 } as const;
+      });
+      const txn = { kind: "txn", compares: [], success, failure: [] } as const;
+      await complete(script, kv.write(encodeKvWrite(new Slab(), txn)));
+    }
+    await complete(script, kv.driver.releaseSpace());
+    expect(kv.store.paged.counts.fileBytes).toBeGreaterThan(500_000);
+    const compaction = encodeKvWrite(new Slab(), { kind: "compact", revision: kv.store.revision });
+    const freed = kv.write(compaction).then(async () => {
+      await kv.driver.releaseSpace();
+      expect(kv.store.paged.counts.fileBytes).toBeLessThan(50_000);
+    });
+    await complete(script, freed);
+  });
+
   it("replays a large revision whose values have moved since a stalled watch received it", async () => {
     const script = await Script.startCalm({ voters: 1, pages: { inlineBytesMax: [16] } });
     const node = await script.leader();

@@ -1,6 +1,7 @@
 import { type LogIndex, type SnapshotStore, sleep } from "@d-engine/core";
 import { PageFailure } from "@d-engine/core/internal";
 import type { ResolvedDriverOptions } from "../options.js";
+import { Pacer } from "../snapshots/pacer.js";
 import { Checkpointer, type CheckpointerSetup } from "./checkpointer.js";
 import { PageScrubber } from "./page-scrubber.js";
 
@@ -106,6 +107,9 @@ export class Checkpoints {
   /** Shrinks the files to about the size of the state, for an operator. */
   async compact(): Promise<void> {
     const { snapshots, pages, state, clock } = this.#setup;
+    // Ticks would drop a compacted history only gradually, and until then its pages count as live.
+    const pacer = new Pacer(clock);
+    while (!this.#isClosed && state.reclaim()) await pacer.turn();
     await this.checkpointer.save();
     // A repair of damaged pages could use the snapshots and the log.
     await this.#scrubber.verify();
