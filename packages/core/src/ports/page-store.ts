@@ -125,7 +125,7 @@ export interface PagedState extends ChangedPages {
   /** Ages the views that are not in use. Call it about twice a second. */
   tick(): void;
   /** Drops some data that the state no longer needs, and returns whether more may be left. */
-  reclaim(): boolean;
+  reclaim?(): boolean;
   /**
    * Returns steps that mark the live pages of sparse files as changed, or `undefined` if no file is
    * worth it. They change at most about `bytesMax` bytes.

@@ -34,7 +34,7 @@ export function withSystemRecords(
     restore: () => wrapRestoration(inner.restore()),
     needs: (file) => inner.needs(file),
     tick: () => inner.tick(),
-    reclaim: () => inner.reclaim(),
+    reclaim: () => inner.reclaim?.() ?? false,
     clean: (effort, bytesMax) => inner.clean(effort, bytesMax),
     scrub: () => inner.scrub(),
   };

@@ -109,7 +109,7 @@ export class Checkpoints {
     const { snapshots, pages, state, clock } = this.#setup;
     // Ticks would drop a compacted history only gradually, and until then its pages count as live.
     const pacer = new Pacer(clock);
-    while (!this.#isClosed && state.reclaim()) await pacer.turn();
+    while (!this.#isClosed && state.reclaim?.()) await pacer.turn();
     await this.checkpointer.save();
     // A repair of damaged pages could use the snapshots and the log.
     await this.#scrubber.verify();
