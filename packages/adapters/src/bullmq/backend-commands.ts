@@ -188,8 +188,7 @@ export class BackendCommands extends BackendQueries {
   ): Promise<number> {
     const { store, queue } = this;
     const entries = await readEntries(store, keysUpTo(queue.index[state], timestamp), { limit });
-    // As in Redis, and unlike `retryFinishedJob`, this ignores the priority.
-    await changeEach(store, queue, entries, (job) => reprocess(job, state, { priority: 0 }));
+    await changeEach(store, queue, entries, (job) => reprocess(job, state));
     return Number(entries.length >= limit);
   }
 
@@ -197,8 +196,8 @@ export class BackendCommands extends BackendQueries {
     const { store, queue } = this;
     const entries = await readEntries(store, { prefix: queue.index.delayed }, { limit });
     await changeEach(store, queue, entries, (job) => {
-      // As in Redis, and unlike `promote`, this ignores the priority and keeps the delay.
-      job.makeReady({ priority: 0 });
+      // As in Redis, and unlike `promote`, this keeps the delay.
+      job.makeReady();
       job.emit("waiting", { prev: "delayed" });
     });
     return Number(entries.length >= limit);

@@ -442,6 +442,16 @@ it("lists schedulers that are due together by the bytes of their ids", async () 
   expect((await queue.getJobSchedulers(0, -1, true)).map(({ key }) => key)).toEqual(ids);
 });
 
+it("keeps the priority of jobs that are promoted or retried in bulk", async () => {
+  const { queue, work } = await started();
+  const job = await queue.add("a", {}, { priority: 2, delay: 60_000 });
+  await queue.promoteJobs();
+  expect(await job.getState()).toBe("prioritized");
+  await (await work(null).getNextJob("token")).moveToCompleted("done", "token", false);
+  await queue.retryJobs({ state: "completed" });
+  expect(await job.getState()).toBe("prioritized");
+});
+
 it("sorts the jobs at the front of a priority by id", async () => {
   const { queue } = await started();
   await queue.add("a", {}, { priority: 2 });

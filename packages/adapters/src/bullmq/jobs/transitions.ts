@@ -138,18 +138,13 @@ export function waitForChildren(
   return true;
 }
 
-/** Queues a finished job again, with its own priority unless `how` has one. */
+/** Queues a finished job again. */
 export function reprocess(
   job: StoredJob,
   state: "completed" | "failed",
-  how: RetryOptions & { lifo?: boolean; priority?: number },
+  how: RetryOptions & { lifo?: boolean } = {},
 ): void {
-  const {
-    lifo = false,
-    priority = job.record.priority,
-    resetAttemptsMade,
-    resetAttemptsStarted,
-  } = how;
+  const { lifo = false, resetAttemptsMade, resetAttemptsStarted } = how;
   const { index } = job.required("reprocessJob").record;
   if (index !== state) throw refusals.notInState(job.id, state, "reprocessJob");
   reportRetry(job);
@@ -160,7 +155,7 @@ export function reprocess(
     ...(resetAttemptsMade && { attemptsMade: 0 }),
     ...(resetAttemptsStarted && { attemptsStarted: 0 }),
   });
-  job.makeReady({ priority, isFirst: lifo && !priority });
+  job.makeReady({ isFirst: lifo && !job.record.priority });
   job.emit("waiting", { prev: state });
 }
 
