@@ -82,13 +82,20 @@ async function compare(
     steps.push(step);
     clock.setSystemTime(START_MS + step.atMs);
     const [expected, actual] = await Promise.all([effects(theirs, step), effects(ours, step)]);
+    if (listsJobTwice(step, expected)) return undefined;
     if (hasUnorderedEvents(step, before, expected)) {
       for (const { events } of [expected.a, expected.b, actual.a, actual.b]) {
         events.sort((x, y) => sortKey(x).localeCompare(sortKey(y)));
       }
     }
     const differences = differencesOf(expected, actual, "");
-    if (differences.length > 0) return { steps, differences };
+    if (differences.length > 0) {
+      // After a known difference, the two runs cannot continue in step.
+      const isKnown =
+        trimReleasesParent(step, before, expected) &&
+        isDeepStrictEqual(withoutLine(expected), withoutLine(actual));
+      return isKnown ? undefined : { steps, differences };
+    }
     before = expected;
   }
   return undefined;
@@ -102,14 +109,50 @@ async function effects(application: Application, step: Step): Promise<Observatio
 
 /** Whether the events of a step may come in any order. `before` and `after` are from Redis. */
 function hasUnorderedEvents(step: Step, before: Observation | undefined, after: Observation) {
-  const method = "method" in step ? step.method : step.kind;
+  const method = methodOf(step);
   // Redis removes a job's children in the order of a set, which is not defined.
   if (method === "remove" || method === "removeUnprocessedChildren") return true;
-  if (method !== "fail" && method !== "moveToCompleted") return false;
   // Known difference: our backend removes older jobs just after it has finished a job, and Redis
   // just before. If that releases a parent, its event comes later.
+  return trimmedBy(step, before, after).length > 0;
+}
+
+/** Known difference: if a scheduler's new job has the ID of an active or finished one, Redis lists it twice. */
+function listsJobTwice(step: Step, after: Observation): boolean {
+  const listed = Object.values(after[step.queue].lists).flat();
+  return methodOf(step) === "upsertJobScheduler" && new Set(listed).size < listed.length;
+}
+
+/**
+ * Known difference: our trim comes after the end of its job. A parent that it releases can then have
+ * another place in line, miss the worker's claim, or be preceded by `drained`.
+ */
+function trimReleasesParent(step: Step, before: Observation | undefined, after: Observation) {
+  return trimmedBy(step, before, after).some((id) => {
+    const { parent } = before![step.queue].jobs[id];
+    const waitsIn = (seen: Observation) =>
+      [seen.a, seen.b].some(({ lists }) => lists["waiting-children"]!.includes(parent?.id));
+    return waitsIn(before!) && !waitsIn(after);
+  });
+}
+
+/** Returns what does not depend on the order of the ready jobs. */
+function withoutLine({ a, b }: Observation): unknown {
+  return [a, b].map(({ lists: { waiting = [], prioritized = [], active = [], ...others } }) => ({
+    ...others,
+    released: [...waiting, ...prioritized, ...active].sort(),
+  }));
+}
+
+/** Returns the IDs of the older finished jobs that the end of a job has removed. */
+function trimmedBy(step: Step, before: Observation | undefined, after: Observation): string[] {
+  if (methodOf(step) !== "fail" && methodOf(step) !== "moveToCompleted") return [];
   const { completed = [], failed = [] } = before?.[step.queue].lists ?? {};
-  return [...completed, ...failed].some((id) => !(id in after[step.queue].jobs));
+  return [...completed, ...failed].filter((id) => !(id in after[step.queue].jobs));
+}
+
+function methodOf(step: Step): string {
+  return "method" in step ? step.method : step.kind;
 }
 
 function sortKey(event: unknown): string {
