@@ -191,9 +191,12 @@ describe("the sources of this checkout", () => {
     expectNone(paths.flatMap((path) => findDeadCitations(path, readText(path), targets)));
   });
 
-  it("name old versions only in the changelog and the upgrade guide", () => {
+  it("name old versions only in the changelog and on the page about them", () => {
     const { version } = JSON.parse(readText("package.json")) as { version: string };
-    const pages = listPaths().filter((path) => /^(?:README|docs\/(?!upgrade\.).*)\.md$/.test(path));
+    const pages = listPaths().filter(
+      (path) =>
+        /^(?:README|docs\/.*)\.md$/.test(path) && path !== "docs/reference/older-versions.md",
+    );
     const old = [...readText("CHANGELOG.md").matchAll(/^## (\d+\.\d+\.\d+)/gm)]
       .map(([, release = ""]) => release)
       .filter((release) => release !== version);

@@ -30,6 +30,6 @@ export function findOldVersions(path: string, text: string, versions: Versions):
     .map((match) => ({
       path,
       line: lineAt(text, match.index),
-      message: `"${match[0]}" belongs in CHANGELOG.md or docs/upgrade.md`,
+      message: `"${match[0]}" belongs in CHANGELOG.md or docs/reference/older-versions.md`,
     }));
 }
