@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { describe, expect, it, vi } from "vitest";
 import { type Job, PermanentFailure, queue, type StepFailedError } from "../src/index.js";
 import { testQueue } from "./engine-bed.js";
@@ -212,7 +213,7 @@ describe("a new step", () => {
       const asked: string[] = [];
       bed.work(
         async (job) => {
-          if (job.attempt === 1) fail();
+          if (asked.length === 0) fail();
           await job.step("slow", () => bed.cluster.advance(99.999));
           return job.attempt;
         },
@@ -224,6 +225,31 @@ describe("a new step", () => {
       expect(asked).toEqual(["1/2", "2/3"]);
       expect(await bed.jobs.get(id)).toMatchObject({ state: "completed", result: 3 });
     }),
+  );
+
+  it.each([
+    { ending: "throws", timeoutMs: undefined },
+    { ending: "times out", timeoutMs: 100 },
+  ])("adds no attempt after a handler has counted to its last, and then $ending", ({ timeoutMs }) =>
+    withQueue(async (bed) => {
+      const effects: string[] = [];
+      const failsOnce = (name: string) => () =>
+        effects.includes(name) ? name : effects.push(name) && fail();
+      bed.work(async (job) => {
+        try {
+          for (const name of ["book", "charge", "ship"]) await job.step(name, failsOnce(name));
+        } catch (error) {
+          if (job.attempt < 3) throw error;
+          effects.push("gave up");
+          if (timeoutMs !== undefined) await once(job.signal, "abort");
+          throw error;
+        }
+      });
+      const { id } = await bed.jobs.add(null, { attempts: 3, timeoutMs, ...quickly });
+      await errorOf(bed, id);
+      expect(effects).toEqual(["book", "charge", "ship", "gave up"]);
+      expect(await bed.jobs.get(id)).toMatchObject({ state: "failed", attempts: 3 });
+    })(),
   );
 
   it.each<[string, (job: Job<unknown>) => Promise<unknown>]>([

@@ -9,7 +9,10 @@ export interface JobAttempt<Data> {
   readonly group: string | undefined;
   /** Starts at 1. */
   readonly attempt: number;
-  /** The number of the last attempt. It rises when a new step gives the failed attempts back. */
+  /**
+   * The number of the last attempt. It rises when a new step gives the failed attempts back. A handler that
+   * reads `attempt` but not this field gets no attempts beyond the option `attempts`.
+   */
   readonly attemptsMax: number;
   /** Set if the job was added with a deadline. */
   readonly deadline?: Date;

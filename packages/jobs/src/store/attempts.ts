@@ -22,14 +22,15 @@ export function afterProgress(record: JobRecord): Partial<JobRecord> {
   };
 }
 
+/** Returns the number of attempts that the job was added with. */
+export function givenAttempts({ attemptsMax, attemptsEarned = 0 }: JobRecord): number {
+  return attemptsMax - attemptsEarned;
+}
+
 /** Returns the fields that give a job all its attempts again. */
-export function freshAttempts({ attemptsMax, attemptsEarned = 0 }: JobRecord): Partial<JobRecord> {
-  return {
-    ...noCrashes,
-    attempts: 0,
-    attemptsMax: attemptsMax - attemptsEarned,
-    attemptsEarned: undefined,
-  };
+export function freshAttempts(record: JobRecord): Partial<JobRecord> {
+  const attemptsMax = givenAttempts(record);
+  return { ...noCrashes, attempts: 0, attemptsMax, attemptsEarned: undefined };
 }
 
 const noCrashes = { crashes: undefined, excused: undefined, startedLast: undefined };

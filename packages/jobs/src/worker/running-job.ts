@@ -13,6 +13,7 @@ import {
 } from "../api/job-errors.js";
 import type { JobContexts } from "../api/trace-context.js";
 import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
+import { givenAttempts } from "../store/attempts.js";
 import {
   type ActiveEntry,
   type EarlyPause,
@@ -101,6 +102,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   #isStopped = false;
   /** Whether the attempt itself must remove its job. */
   #isCanceled = false;
+  /** The fields of `job` that the handler has read. A first attempt does not report them. */
+  #read: { readonly attempt?: true; readonly attemptsMax?: true } | undefined;
   /** Whether the failure looked like the last, so that it has no delay for a retry. */
   #lacksDelay = false;
   readonly #signal = new LazySignal();
@@ -290,6 +293,9 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
         return;
       case "backingOff":
         return this.#startTimer(IN_SLOT_MS_MAX);
+      case "read":
+        this.#read = { ...this.#read, [activity.field]: true };
+        return;
       case "retrying":
         return this.#host.onStepFailed(this, activity);
       case "blamed":
@@ -505,12 +511,22 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     const failure = {
       kind: "failed",
       error: { ...describeError(thrown), ...place },
-      isPermanent: isPermanent(thrown),
+      isPermanent: isPermanent(thrown) || this.#seemsLast,
       step: failedStepOf(thrown),
       failedStepSince: since,
     } as const;
     this.#lacksDelay = usesLastAttempt(failure, record);
     return this.#lacksDelay ? failure : { ...failure, delayMs: this.#delayAfter(thrown) };
+  }
+
+  /**
+   * A handler that reads `attempt` without `attemptsMax` may compare it with the option `attempts`, and clean up
+   * for good. So it gets none of the attempts that its steps have earned.
+   */
+  get #seemsLast(): boolean {
+    if (this.#read?.attempt !== true || this.#read.attemptsMax || this.isUndoing) return false;
+    const { record } = this.claim.job;
+    return record.attempts + 1 >= givenAttempts(record);
   }
 
   #delayAfter(thrown: unknown): number | undefined {

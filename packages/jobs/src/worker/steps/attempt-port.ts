@@ -81,6 +81,8 @@ export type Activity =
     }
   /** The handler is only waiting for a step's next attempt, which does not count toward the job's timeout. */
   | { readonly kind: "backingOff" }
+  /** The handler has read `job.attempt` or `job.attemptsMax` for the first time. */
+  | { readonly kind: "read"; readonly field: "attempt" | "attemptsMax" }
   | Emission
   /** The handler has moved past the values that it emitted outside of steps. */
   | { readonly kind: "settled" };

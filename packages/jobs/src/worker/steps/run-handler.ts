@@ -55,6 +55,7 @@ class Invocation<Data> implements RunSetup {
   readonly #settle: Settle;
   isStarting = true;
   knowsLimit = false;
+  #knowsAttempt = false;
   emitter: Emitter | undefined;
   readonly #handler: JobHandler<Data, unknown>;
   #run: HandlerRun | undefined;
@@ -99,6 +100,15 @@ class Invocation<Data> implements RunSetup {
         },
       );
     this.isStarting = false;
+  }
+
+  /** Returns a field of the job, and notes that the handler may act on it. */
+  read(field: "attempt" | "attemptsMax"): number {
+    const isKnown = field === "attempt" ? this.#knowsAttempt : this.knowsLimit;
+    if (field === "attempt") this.#knowsAttempt = true;
+    else this.knowsLimit = true;
+    if (!isKnown) this.port.observe({ kind: "read", field });
+    return this.port.attempt[field];
   }
 
   restart(memory: RunMemory): void {
@@ -228,11 +238,10 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
   Object.defineProperty(job, portOf, { value: port });
   // Only a job that has failed before can earn attempts back.
   if (attempt > 1) {
-    const get = () => {
-      run.knowsLimit = true;
-      return port.attempt.attemptsMax;
-    };
-    Object.defineProperty(job, "attemptsMax", { get, enumerable: true, configurable: true });
+    for (const field of ["attempt", "attemptsMax"] as const) {
+      const get = () => run.read(field);
+      Object.defineProperty(job, field, { get, enumerable: true, configurable: true });
+    }
   }
   Object.defineProperty(job, "idempotencyKey", lazyKey);
   return Object.defineProperty(job, "signal", lazySignal) as Job<Data>;
