@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { runProgram } from "./framework-program.js";
 
@@ -99,7 +100,16 @@ it.for([
   ],
   [
     "the code after an await",
-    'once(process, "SIGTERM").then(() => cleanUp()).then(() => process.exit(5));',
+    'once(process, "SIGTERM").then(() => delay(3_500)).then(() => cleanUp()).then(() => process.exit(5));',
+    5,
+  ],
+  [
+    "a loop that polls a variable",
+    `let isStopping = false;
+    ${onSignal("{ isStopping = true; }")}
+    while (!isStopping) await delay(500);
+    await cleanUp();
+    process.exit(5);`,
     5,
   ],
   [
@@ -196,6 +206,42 @@ it("lets a prepended listener end an open request", async (test) => {
   child.kill("SIGTERM");
   expect(await (await response).text()).toBe("served");
   expect(await result).toMatchObject({ code: 0, stderr: "" });
+});
+
+it.for([
+  ["setHeader", 'response.setHeader("content-type", "text/event-stream")'],
+  ["writeHead", 'response.writeHead(200, { "content-type": "text/event-stream" })'],
+] as const)("lets a listener end an event stream that began with %s", async ([, head], test) => {
+  const own = `const streams = createServer((_, response) => {
+      ${head}.write("data: first\\n\\n");
+      ${onSignal('void response.end("data: last\\n\\n")')}
+    });
+    streams.listen(process.env.PORT + ".sock", () => console.log("streams at", streams.address()));
+    streams.on("close", () => cleanUp().then(() => process.exit(5)));`;
+  const program = await runProgram(test, application() + withCleanup + own);
+  const socketPath = join(program.project, await program.prints(/(?<=streams at ).*/));
+  const [stream] = await once(get({ socketPath }), "response");
+  const { response } = await signalDuringRequest(program);
+  program.child.kill("SIGUSR2");
+  expect([await response, await text(stream)]).toEqual(["served", "data: first\n\ndata: last\n\n"]);
+  const { stdout, ...rest } = await program.result;
+  expect([stages(stdout), rest]).toEqual([
+    ["job ended", "cleanup began well", "cleanup ended", "engine closed"],
+    { code: 5, stderr: "" },
+  ]);
+});
+
+it("gives the cleanup its time after an event stream that no listener ends", async (test) => {
+  const own = `server.removeAllListeners("request").on("request", (_, response) => response.write("data"));
+    ${onSignal("server.close(() => delay(1_500).then(() => cleanUp()).then(() => process.exit(5)))")}`;
+  const source = application("{ closeTimeoutMs: 2_000 }") + withCleanup + own;
+  const { child, prints, result } = await runProgram(test, source);
+  await prints(/job began/);
+  const response = await fetch(await prints(/http:.*/));
+  child.kill("SIGTERM");
+  await expect(response.text()).rejects.toThrow("terminated");
+  const stderr = expect.stringContaining("still open after 2000 ms");
+  expect(await result).toMatchObject({ code: 5, stderr });
 });
 
 it("lets the application go on after its engine has closed", async (test) => {

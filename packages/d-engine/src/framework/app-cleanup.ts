@@ -10,6 +10,15 @@ export const CLEANUP_GRACE_MS = 3_000;
 const listenerMsMin = 250;
 const pollMs = 20;
 
+interface CleanupSetup {
+  /** See `HeldSignals.setsFlag`. */
+  readonly setsFlag: boolean;
+  /** Resolves when the last request has ended. Event streams may still be open. */
+  readonly requests: Promise<void>;
+  /** Runs after the listeners' work, and may `run` more. */
+  readonly thenCall: () => void;
+}
+
 /**
  * Runs the application's own cleanup, and finds out when it is over.
  *
@@ -21,6 +30,8 @@ export class AppCleanup {
   readonly #work = new StartedWork();
   readonly #restoreClose = this.#followClosingServers();
   #isStopped = false;
+  /** The number of calls of `run`. */
+  #runs = 0;
 
   constructor() {
     // The first use of these streams opens a handle, which would count as work.
@@ -33,6 +44,7 @@ export class AppCleanup {
 
   /** Calls one of the application's functions. If it fails, the exit code is 1. */
   run(call: () => unknown): void {
+    this.#runs += 1;
     this.#work.follow(call).catch((error: unknown) => {
       process.exitCode = 1;
       warn(`the application's cleanup has failed: ${inspect(error)}`);
@@ -42,14 +54,20 @@ export class AppCleanup {
   /**
    * Calls the listeners of the signal, and resolves when their work has ended.
    *
-   * @param thenCall Runs after the listeners' work, and may `run` more.
    * @returns how long the process should outlive its engines, for work that could not be followed
    */
-  async finish(listeners: readonly (() => unknown)[], thenCall: () => void): Promise<number> {
+  async finish(
+    listeners: readonly (() => unknown)[],
+    { setsFlag, requests, thenCall }: CleanupSetup,
+  ): Promise<number> {
+    const runs = this.#runs + listeners.length;
     for (const listener of listeners) this.run(listener);
-    const { isIncomplete } = this.#work;
+    const { isIncomplete, hasWokenOthers, hasStarted } = this.#work;
     if (listeners.length > 0)
       await sleep(nodeClock, isIncomplete ? CLEANUP_GRACE_MS : listenerMsMin, { ref: false });
+    // Other code does the cleanup. Its end shows only if it closes a server, or ends the process.
+    if (hasWokenOthers || (setsFlag && !hasStarted)) await this.#until(() => this.#runs > runs);
+    await requests;
     await this.#idle();
     if (!this.#isStopped) thenCall();
     await this.#idle();
@@ -63,8 +81,12 @@ export class AppCleanup {
     this.#work.stop();
   }
 
-  async #idle(): Promise<void> {
-    while (!this.#isStopped && this.isBusy) await sleep(nodeClock, pollMs, { ref: false });
+  #idle(): Promise<void> {
+    return this.#until(() => !this.isBusy);
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    while (!this.#isStopped && !isDone()) await sleep(nodeClock, pollMs, { ref: false });
   }
 
   /** A server waits for its connections without creating a resource. Returns how to stop. */

@@ -43,6 +43,15 @@ export class HeldSignals {
     });
   }
 
+  /**
+   * Whether a listener seems to set a variable such as `isStopping`, which other code polls. Nothing else
+   * tells it from a library that only listens. A wrong guess delays the exit.
+   */
+  setsFlag(signal: Signal): boolean {
+    const assignment = /[^=!<>]=\s*(?:true|false|![01])\b/;
+    return this.#others(signal).some((muted) => assignment.test(String(muted.listener ?? muted)));
+  }
+
   /** Removes the first listener whose function has this name, and returns a call of it. */
   take(signal: Signal, name: string): (() => unknown) | undefined {
     const others = this.#others(signal);

@@ -1,5 +1,6 @@
 import { subscribe } from "node:diagnostics_channel";
-import type { Server, ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import { sleep } from "@d-engine/core";
 import { nodeClock } from "@d-engine/server";
 import type { AppCleanup } from "./app-cleanup.js";
 import { DrainingServer } from "./draining-server.js";
@@ -8,13 +9,14 @@ import { RuntimeServers } from "./runtime-servers.js";
 
 interface Exchange {
   readonly server: Server;
+  readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
 
-interface Requests {
-  open: number;
-  onIdle?: () => void;
-}
+/** The exchanges of a server whose responses have not ended. */
+type Requests = Set<Exchange>;
+
+const pollMs = 20;
 
 /** The process's HTTP servers. Frameworks do not hand them out, so diagnostics channels reveal them. */
 export class HttpServers {
@@ -34,16 +36,15 @@ export class HttpServers {
       this.#add((message as Exchange).server);
     });
     subscribe("http.server.request.start", (message) => {
-      const { server, response } = message as Exchange;
+      const exchange = message as Exchange;
+      const { server, response } = exchange;
       const requests = this.#add(server);
       if (requests === undefined) return;
       this.#served.add(server);
       // Otherwise a busy keep-alive connection would never end.
       if (this.#isStopping) response.shouldKeepAlive = false;
-      requests.open += 1;
-      response.on("close", () => {
-        if (--requests.open === 0) requests.onIdle?.();
-      });
+      requests.add(exchange);
+      response.on("close", () => requests.delete(exchange));
     });
     subscribe("http.server.response.finish", (message) => {
       const { server } = message as Exchange;
@@ -62,7 +63,7 @@ export class HttpServers {
       typeof server.closeAllConnections === "function" &&
       server.listening
     ) {
-      this.#known.set(server, { open: 0 });
+      this.#known.set(server, new Set());
       server.once("close", () => {
         this.#known.delete(server);
         this.#served.delete(server);
@@ -91,15 +92,23 @@ export class HttpServers {
     await Promise.all([...ends, this.#ofRuntime.drain()]);
   }
 
-  #drainOne(server: Server, requests: Requests): Promise<void> {
+  async #drainOne(server: Server, requests: Requests): Promise<void> {
     const draining = this.#draining.get(server) ?? new DrainingServer(server);
     this.#draining.set(server, draining);
-    if (server.listenerCount("upgrade") === 0) return draining.drained;
+    if (server.listenerCount("upgrade") === 0) return await draining.drained;
     // A WebSocket stays open until the application's cleanup closes it.
-    return new Promise((resolve) => {
-      requests.onIdle = resolve;
-      if (requests.open === 0) resolve();
-    });
+    while (requests.size > 0) await sleep(nodeClock, pollMs, { ref: false });
+  }
+
+  /** Whether requests are open, and all of them are event streams. */
+  get hasOnlyStreams(): boolean {
+    const open = [...this.#known.values()].flatMap((requests) => [...requests]);
+    return open.length > 0 && open.every(isEventStream);
+  }
+
+  /** Resolves once `hasOnlyStreams` is true, or the signal has aborted. */
+  async untilOnlyStreams(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && !this.hasOnlyStreams) await sleep(nodeClock, pollMs, { ref: false });
   }
 
   disconnect(): void {
@@ -114,4 +123,14 @@ export class HttpServers {
       for (const server of this.#draining.values()) server.emitHeldEvent();
     };
   }
+}
+
+function isEventStream({ request, response }: Exchange): boolean {
+  if (!response.headersSent || response.writableEnded) return false;
+  // Headers that were passed to `writeHead` cannot be read back.
+  const type = response.getHeader("content-type");
+  if (type !== undefined) return String(type).startsWith("text/event-stream");
+  return (
+    response.chunkedEncoding && /text\/event-stream|^\*\/\*$/.test(request.headers.accept ?? "*/*")
+  );
 }

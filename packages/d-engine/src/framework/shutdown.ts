@@ -95,12 +95,13 @@ export class Shutdown {
     }) as typeof exit;
     // The later stages use the time that requests and jobs have left.
     const leftMs = () => Math.min(timeoutMs, atMs + 2 * timeoutMs - nodeClock.nowMs());
-    await keptAlive(this.#finishRequests(signal, timeoutMs));
+    const requests = keptAlive(this.#finishRequests(signal, timeoutMs));
+    await this.#untilJobsMayStop(signal, requests);
     this.#isStoppingWork = true;
     const jobsEndMs = nodeClock.nowMs() + timeoutMs;
     await keptAlive(this.#finishJobs(timeoutMs));
     const unusedMs = jobsEndMs - nodeClock.nowMs();
-    const lingerMs = await this.#cleanUp(signal, Math.max(cleanupMsMin, leftMs()));
+    const lingerMs = await this.#cleanUp(signal, requests, () => Math.max(cleanupMsMin, leftMs()));
     await keptAlive(this.#closeEngines(Math.max(closingMsMin, Math.min(unusedMs, leftMs()))));
     process.exit = exit;
     const wanted = this.#wantedExit;
@@ -133,23 +134,38 @@ export class Shutdown {
     this.#servers.disconnect();
   }
 
+  /** An event stream may end only when a listener hears the signal, so it must not hold up the listeners. */
+  async #untilJobsMayStop(signal: Signal | undefined, requests: Promise<void>): Promise<void> {
+    if (signal === undefined || this.#signals.callsOf(signal).length === 0) return await requests;
+    const polling = new AbortController();
+    await Promise.race([requests, this.#servers.untilOnlyStreams(polling.signal)]);
+    polling.abort();
+  }
+
   async #finishJobs(timeoutMs: number): Promise<void> {
     const reason = new EngineError("CLOSED", "the process is shutting down");
     const ends = [...[...this.#work].map((stop) => stop()), stopAllCopies(reason, timeoutMs)];
     await Promise.all(ends.map((end) => settlesWithin(nodeClock, end, timeoutMs)));
   }
 
-  /** Resolves to how long the process may outlive its engines. */
-  async #cleanUp(signal: Signal | undefined, limitMs: number): Promise<number> {
+  /** Resolves to how long the process may outlive its engines. The limit counts from the end of the requests. */
+  async #cleanUp(
+    signal: Signal | undefined,
+    requests: Promise<void>,
+    limitMsOf: () => number,
+  ): Promise<number> {
     const cleanup = new AppCleanup();
     this.#cleanup = cleanup;
     const listeners = signal === undefined ? [] : this.#signals.callsOf(signal);
+    const setsFlag = signal !== undefined && this.#signals.setsFlag(signal);
     const ended = Promise.race([
       this.#exitCall().then(() => 0),
       // The application's own listeners of this event may start more work.
       once(process, "beforeExit").then(() => CLEANUP_GRACE_MS),
-      cleanup.finish(listeners, this.#servers.release(cleanup)),
+      cleanup.finish(listeners, { setsFlag, requests, thenCall: this.#servers.release(cleanup) }),
     ]);
+    await Promise.race([ended, requests]);
+    const limitMs = limitMsOf();
     const hasEnded = await settlesWithin(nodeClock, ended, limitMs);
     cleanup.stop();
     if (hasEnded) return await ended;

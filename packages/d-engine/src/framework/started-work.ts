@@ -51,10 +51,14 @@ export class StartedWork {
     return this.#calls.some(({ created }) => created > 0);
   }
 
-  /** Whether work may go on that cannot be followed, such as the code after an `await` of the signal. */
+  /** Whether a function has woken code that cannot be followed, such as that after an `await` of the signal. */
+  get hasWokenOthers(): boolean {
+    return this.#calls.some((call) => call.hasWokenOthers && call.state === "returned");
+  }
+
+  /** Whether work may go on that cannot be followed. */
   get isIncomplete(): boolean {
-    const wakes = (call: Call) => call.hasWokenOthers && call.state === "returned";
-    return this.#calls.some((call) => this.#hook === undefined || wakes(call));
+    return this.hasWokenOthers || (this.#hook === undefined && this.#calls.length > 0);
   }
 
   get isBusy(): boolean {
