@@ -75,6 +75,8 @@ interface Framework {
   readonly files: Record<string, string>;
   readonly build: string;
   readonly start?: string;
+  /** Set if `start` loads the shop only with the first request. This command loads it at once. */
+  readonly startEagerly?: string;
   /** The event of `process` that starts the cleanup, if not SIGTERM. Empty if one of `files` does. */
   readonly cleanupEvent?: string;
   /** Set if the development server loads routes in a helper process. */
@@ -143,6 +145,7 @@ const frameworks: Record<string, Framework> = {
     },
     build: "astro build",
     start: "node dist/server/entry.mjs",
+    startEagerly: "node --import ./shop.js dist/server/entry.mjs",
   },
   "React Router": {
     packages: [
@@ -225,6 +228,20 @@ it.for(Object.entries(frameworks))(
       const events = who("").map((line) => line.split(" ")[0]!);
       expect(events.filter((event) => order.includes(event))).toEqual(order);
       expect(server.output()).not.toContain("D_ENGINE");
+    }
+
+    if (framework.startEagerly !== undefined) {
+      who = observe();
+      const server = await app.serve(framework.startEagerly, {
+        ...settings,
+        NODE_ENV: "production",
+      });
+      await expect.poll(() => who("began")).toHaveLength(1);
+      // The request loads a second copy of the shop, from the bundle.
+      expect(await textOf(server)).toBe("open");
+      expect(who("stopping")).toEqual([]);
+      expect(await server.stop("SIGTERM")).toBe(0);
+      expect(who("ended")).toHaveLength(1);
     }
 
     if (framework.develop === undefined) return;
