@@ -204,6 +204,14 @@ describe("the sources of this checkout", () => {
     expectNone(pages.flatMap((path) => findOldVersions(path, readText(path), { old, version })));
   });
 
+  it("keep the guides for one machine within 30,000 words", () => {
+    const [index = ""] = readText("docs/README.md").split("\n## Several machines");
+    const guides = [...index.matchAll(/\]\(([\w-]+\.md)\)/g)].map(([, page]) => `docs/${page}`);
+    expect(guides).toContain("docs/upgrade.md");
+    const words = guides.flatMap((page) => readText(page).match(/\S+/g) ?? []);
+    expect(words.length).toBeLessThanOrEqual(30_000);
+  });
+
   it("keep the architecture page short", () => {
     expect(Buffer.byteLength(readText("ARCHITECTURE.md"))).toBeLessThan(15_000);
   });

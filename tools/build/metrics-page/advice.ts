@@ -54,8 +54,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   oldest_revision_age_seconds:
     "shorter than a client may be disconnected: raise `history_events_max` and `history_bytes_max`",
   keys: "unbounded growth: keys written without a TTL",
-  store_memory_bytes:
-    "above 80 % of the limit: [delete keys or add space](troubleshooting.md#the-store-is-full)",
+  store_memory_bytes: "above 80 % of the limit: [delete keys or add space](full-store.md)",
   store_full: "1: delete keys or add space",
   job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add space",
   job_reserve_writes_total:

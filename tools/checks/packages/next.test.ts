@@ -8,7 +8,8 @@ import { ExampleApp } from "./example-app.js";
 it("examples/next works with pnpm, from development to its second deploy", async ({ skip }) => {
   skip(!hasChromium, "needs Chromium");
   const app = await ExampleApp.install("next", "pnpm");
-  app.edit("next.config.mjs", "{", `{ ${guideLine("outputFileTracingIncludes")}`);
+  const included = guideLine("  outputFileTracingIncludes");
+  app.edit("next.config.mjs", included, included.replace("[", '["./dist/*.mjs", '));
   const route = "app/orders/route.ts";
   app.edit(route, "import", 'import { after } from "next/server"; import');
   app.edit(

@@ -78,7 +78,7 @@ const RULES = `## Rules and limits of settings
 
 A setting that is marked "first start only" is stored when the data directory is created. Later changes are ignored.
 
-A setting that is marked "adapts if not set" [follows the size of the store](data-directory.md#size). If you set it, the
+A setting that is marked "adapts if not set" [follows the size of the store](reference/data-directory.md#how-the-files-grow). If you set it, the
 node uses your value as it is, even if that value is the default.
 
 The members of a cluster may have [different settings](operations.md#members-with-different-settings), so you can change a
