@@ -145,6 +145,7 @@ describe.skipIf(process.platform === "win32")(
           "\nput key value\n",
         );
         expect.soft(err, names.join(" ")).toContain(`no data found in ${absent}`);
+        if (names[0] === "import") expect.soft(err).toContain("application only after the import");
       }
       expect(existsSync(absent)).toBe(false);
     });

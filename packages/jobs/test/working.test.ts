@@ -109,6 +109,17 @@ describe("a worker", () => {
   );
 
   it(
+    "says so if a job fails although it has attempts left",
+    withQueue(async (bed) => {
+      using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+      bed.jobs.work(() => Promise.reject(new PermanentFailure("bad")));
+      await bed.jobs.add(1, { id: "a" });
+      await bed.drained();
+      expect(warn.mock.calls[0]![0]).toContain('attempt 1 of 5 at job "a" failed permanently');
+    }),
+  );
+
+  it(
     "aborts an attempt that times out, and refuses its later writes",
     withQueue(async (bed) => {
       const attempts: Job<unknown>[] = [];

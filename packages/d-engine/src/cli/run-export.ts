@@ -16,6 +16,7 @@ import { type RemoteOptions, withAdmin, withClient } from "./remote-options.js";
 import { reportError } from "./report-error.js";
 import { onStopSignal } from "./stop-signals.js";
 import { findBackups, type StoredBackupOptions, warnOfLaterWrites } from "./stored-backups.js";
+import { openStoreDirectory } from "./with-directory.js";
 
 export interface ExportCommandOptions extends RemoteOptions, StoredBackupOptions {
   readonly output?: string;
@@ -121,7 +122,12 @@ export async function importCommand(
   options: ImportCommandOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const { keepExisting, json } = options;
+  const { keepExisting, json, dataDir } = options;
+  if (dataDir !== undefined) {
+    // An application that starts first may add jobs, and the import would then refuse their queues.
+    const howToCreate = `or create an empty store with d-engine start --data-dir ${dataDir}; start your application only after the import`;
+    (await openStoreDirectory(dataDir, howToCreate)).close();
+  }
   const print = progressPrinter(io);
   let result: ImportResult;
   try {

@@ -48,15 +48,22 @@ export async function withDirectory<Result>(
   }
 }
 
-/** Opens a store's directory without opening the store. The caller must close the handle. */
-export async function openStoreDirectory(dataDir: string): Promise<GuestDirectory> {
+/**
+ * Opens a store's directory without opening the store. The caller must close the handle.
+ *
+ * @param howToCreate Ends the error for a directory without a store.
+ */
+export async function openStoreDirectory(
+  dataDir: string,
+  howToCreate = `and start your application first, or d-engine start --data-dir ${dataDir}`,
+): Promise<GuestDirectory> {
   const identity = join(dataDir, IDENTITY_NAME);
   const found = await stat(identity).catch((error: unknown) => {
     if (!isMissing(error)) throw storageError("reading", identity, error);
   });
   const directory = found && (await openGuestDirectory(resolve(dataDir)));
   if (directory) return directory;
-  const advice = `check the path, and start your application first, or d-engine start --data-dir ${dataDir}`;
+  const advice = `check the path, ${howToCreate}`;
   throw new EngineError("INVALID_REQUEST", `no data found in ${dataDir}; ${advice}`);
 }
 

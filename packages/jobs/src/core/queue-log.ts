@@ -54,8 +54,9 @@ export class QueueLog {
   }
 }
 
-export function failureText({ id, attempt, attemptsMax }: FailedAttempt): string {
-  return `attempt ${attempt} of ${attemptsMax} at job ${JSON.stringify(id)} failed`;
+export function failureText({ id, attempt, attemptsMax, isFinal }: FailedAttempt): string {
+  const how = isFinal && attempt < attemptsMax ? " permanently" : "";
+  return `attempt ${attempt} of ${attemptsMax} at job ${JSON.stringify(id)} failed${how}`;
 }
 
 /**

@@ -100,7 +100,7 @@ async function add(
   const start = `d-engine start --data-dir ./data-${id} --node-id ${id} --listen ${address}`;
   const join = options.dataDir === undefined ? options.endpoints.join(",") : "MEMBER:PORT";
   const security = "give it the cluster's TLS settings and cluster_secret, if any";
-  const next = `start it with its files from "d-engine secure", or ${security}, and start it with: ${start} --join ${join}`;
+  const next = `start it, or your application, with its files from "d-engine secure"; or ${security}, and start it with: ${start} --join ${join}`;
   report(options, io, version, `node ${id} at ${address} is a learner; ${next}`);
   return EXIT.ok;
 }
