@@ -4,6 +4,7 @@ import { ROOT } from "@d-engine/harness";
 import { beforeAll, describe, type ExpectStatic, expect, test } from "vitest";
 import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
 import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
+import { isBeforeRelease } from "../../thorough.js";
 import { RELEASES } from "../releases.mjs";
 import { storedFormat } from "../stored-data/stored-format.js";
 import type { AppProcess } from "./app-process.js";
@@ -11,6 +12,10 @@ import { agreedHost, MixedDirectory, moreWrites, type Version } from "./mixed-di
 
 // Runs each release and this checkout on one data directory. The tests use only the public API and the
 // CLI and inspect only the directory's format, so they do not depend on how it is locked.
+//
+// Only a run before a release tries every scenario with every release. An ordinary run adds an older
+// release to the last one where it differs: 0.1.0 cannot share a directory, 0.2.0 is the first that can
+// and has format 1, 0.3.0 has jobs without steps, and 0.4.0 has steps without journals.
 
 /** The first run compiles the release. */
 const buildTimeoutMs = 600_000;
@@ -26,6 +31,9 @@ describe.each(RELEASES)(
   "a data directory shared by version $version and this checkout",
   (release) => {
     const isConverted = release.formats.directory < DIRECTORY_FORMAT;
+    /** Whether to run a scenario that an ordinary run tries only with the last release and `older`. */
+    const isLastOr = (...older: string[]) =>
+      isBeforeRelease || release === RELEASES.at(-1) || older.includes(release.version);
     let checkout: string | undefined;
 
     beforeAll(async () => {
@@ -83,7 +91,7 @@ describe.each(RELEASES)(
           expect(await (await reopen(dir, other)).call("get", "key")).toBe("value");
         });
 
-        if (release.sharesDirectories || first === "new") {
+        if (isLastOr("0.1.0") && (release.sharesDirectories || first === "new")) {
           it("refuses an EmbeddedEngine until the hosting SharedEngine closes", async ({ dir }) => {
             const [host, other] = await Promise.all([dir.share(first), dir.spawn(second)]);
             await host.call("put", "key", "value");
@@ -95,10 +103,11 @@ describe.each(RELEASES)(
 
         if (!release.sharesDirectories) return;
 
-        it.for([
+        const hosts = [
           ["a SharedEngine", "share"],
           ["an EmbeddedEngine", "embed"],
-        ] as const)(
+        ] as const;
+        it.for(isLastOr() ? hosts : hosts.slice(0, 1))(
           "serves a guest process, and commands run with --data-dir from %s",
           async ([, start], { dir }) => {
             const host = await dir[start](first);
@@ -124,89 +133,97 @@ describe.each(RELEASES)(
           },
         );
 
-        it.for(["kill", "close"] as const)(
-          "hands over to the guest process after %s, and loses no acknowledged write",
-          async (leave, { dir }) => {
+        if (isLastOr("0.2.0"))
+          it.for(["kill", "close"] as const)(
+            "hands over to the guest process after %s, and loses no acknowledged write",
+            async (leave, { dir }) => {
+              const host = await hostForBoth(dir, first);
+              const guest = await dir.share(second);
+              // Without an old process, the successor would convert before the old version is back.
+              if (first === "old" && isConverted) await dir.share("old", { mayHost: false });
+              expect(await agreedHost([host, guest])).toBe(host);
+              await Promise.all([host, guest].map((app) => app.call("startWriting")));
+              await moreWrites([host, guest]);
+              await host[leave]();
+              expect(await agreedHost([guest])).toBe(guest);
+              // The first version comes back, now as a guest.
+              const returned = await dir.share(first);
+              await returned.call("startWriting");
+              await moreWrites([guest, returned]);
+              expect(await agreedHost([guest, returned])).toBe(guest);
+              await expectAllWrites([guest, returned], [host]);
+              expectOneHostAtATime([host, guest, returned], 2);
+            },
+          );
+
+        if (isLastOr())
+          it("serves a guest process with mayHost: false, and tells it which process is the host", async ({
+            dir,
+          }) => {
+            await (await dir.share(first)).close();
+            const host = await dir.share(first);
+            const guest = await dir.share(second, { mayHost: false });
+            expect(await agreedHost([host, guest])).toBe(host);
+          });
+
+        if (isLastOr())
+          it("immediately releases the lock of a guest process that was killed", async ({
+            dir,
+          }) => {
+            const host = await dir.share(first);
+            const guest = await dir.share(second);
+            const token = await guest.call("lock", "job");
+            expect(await host.call("isLocked", "job")).toBe(true);
+            expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
+          });
+
+        if (isLastOr("0.2.0"))
+          it("immediately releases a killed host's lock and keeps the lock of a live guest process", async ({
+            dir,
+          }) => {
+            const host = await hostForBoth(dir, first);
+            const [successor, bystander] = await Promise.all([
+              dir.share(second),
+              dir.share(first, { mayHost: false }),
+            ]);
+            await Promise.all([host.call("lock", "of host"), bystander.call("lock", "of guest")]);
+            await takeLockFrom(host, successor, "of host");
+            expect(await agreedHost([successor, bystander])).toBe(successor);
+            expect(await successor.call("isLocked", "of guest")).toBe(true);
+            // The new host also watches the guests that it has inherited.
+            await takeLockFrom(bystander, successor, "of guest");
+          });
+
+        if (isLastOr("0.2.0"))
+          it("counts together, and leaves a log that the guest process can take over", async ({
+            dir,
+          }) => {
             const host = await hostForBoth(dir, first);
             const guest = await dir.share(second);
-            // Without an old process, the successor would convert before the old version is back.
-            if (first === "old" && isConverted) await dir.share("old", { mayHost: false });
-            expect(await agreedHost([host, guest])).toBe(host);
-            await Promise.all([host, guest].map((app) => app.call("startWriting")));
-            await moreWrites([host, guest]);
-            await host[leave]();
+            const counts = await Promise.all([host, guest].map((app) => app.call("count", 3)));
+            expect(counts.flat().sort()).toEqual([1, 2, 3, 4, 5, 6]);
+            await host.kill();
             expect(await agreedHost([guest])).toBe(guest);
-            // The first version comes back, now as a guest.
-            const returned = await dir.share(first);
-            await returned.call("startWriting");
-            await moreWrites([guest, returned]);
-            expect(await agreedHost([guest, returned])).toBe(guest);
-            await expectAllWrites([guest, returned], [host]);
-            expectOneHostAtATime([host, guest, returned], 2);
-          },
-        );
-
-        it("serves a guest process with mayHost: false, and tells it which process is the host", async ({
-          dir,
-        }) => {
-          await (await dir.share(first)).close();
-          const host = await dir.share(first);
-          const guest = await dir.share(second, { mayHost: false });
-          expect(await agreedHost([host, guest])).toBe(host);
-        });
-
-        it("immediately releases the lock of a guest process that was killed", async ({ dir }) => {
-          const host = await dir.share(first);
-          const guest = await dir.share(second);
-          const token = await guest.call("lock", "job");
-          expect(await host.call("isLocked", "job")).toBe(true);
-          expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
-        });
-
-        it("immediately releases a killed host's lock and keeps the lock of a live guest process", async ({
-          dir,
-        }) => {
-          const host = await hostForBoth(dir, first);
-          const [successor, bystander] = await Promise.all([
-            dir.share(second),
-            dir.share(first, { mayHost: false }),
-          ]);
-          await Promise.all([host.call("lock", "of host"), bystander.call("lock", "of guest")]);
-          await takeLockFrom(host, successor, "of host");
-          expect(await agreedHost([successor, bystander])).toBe(successor);
-          expect(await successor.call("isLocked", "of guest")).toBe(true);
-          // The new host also watches the guests that it has inherited.
-          await takeLockFrom(bystander, successor, "of guest");
-        });
-
-        it("counts together, and leaves a log that the guest process can take over", async ({
-          dir,
-        }) => {
-          const host = await hostForBoth(dir, first);
-          const guest = await dir.share(second);
-          const counts = await Promise.all([host, guest].map((app) => app.call("count", 3)));
-          expect(counts.flat().sort()).toEqual([1, 2, 3, 4, 5, 6]);
-          await host.kill();
-          expect(await agreedHost([guest])).toBe(guest);
-          expect(await guest.call("count", 1)).toEqual([7]);
-        });
+            expect(await guest.call("count", 1)).toEqual([7]);
+          });
 
         if (!release.hasJobs) return;
 
-        it("runs every job once, with its data, while workers of both versions share the queues", async ({
-          dir,
-          expect,
-        }) => {
-          const apps = [await hostForBoth(dir, first), await dir.share(second)] as const;
-          await Promise.all(apps.map((app) => app.call("openQueues")));
-          await Promise.all([
-            shareQueue(expect, apps, "queue"),
-            shareQueue(expect, apps, "bullmq"),
-          ]);
-          expect(await agreedHost(apps)).toBe(apps[0]);
-          await apps[0].kill();
-          expect(Object.keys(await apps[1].call("jobResults", "queue"))).toHaveLength(12);
-        });
+        if (isLastOr("0.3.0"))
+          it("runs every job once, with its data, while workers of both versions share the queues", async ({
+            dir,
+            expect,
+          }) => {
+            const apps = [await hostForBoth(dir, first), await dir.share(second)] as const;
+            await Promise.all(apps.map((app) => app.call("openQueues")));
+            await Promise.all([
+              shareQueue(expect, apps, "queue"),
+              shareQueue(expect, apps, "bullmq"),
+            ]);
+            expect(await agreedHost(apps)).toBe(apps[0]);
+            await apps[0].kill();
+            expect(Object.keys(await apps[1].call("jobResults", "queue"))).toHaveLength(12);
+          });
 
         if (release.hasSteps) {
           it("finishes the jobs that the host's worker has paused, and repeats no step", async ({
@@ -353,43 +370,45 @@ describe.each(RELEASES)(
       },
     );
 
-    it("can be opened by at most one of several EmbeddedEngines that start concurrently", async ({
-      dir,
-    }) => {
-      const apps = await Promise.all(
-        (["old", "new", "old", "new"] as const).map((version) => dir.spawn(version)),
-      );
-      let opened = 0;
-      for (let round = 0; round < 10; round++) {
-        // Use a new directory, since the release cannot open one that this checkout has had.
-        const outcomes = await Promise.allSettled(
-          apps.map((app) => app.call("startEmbedded", `${dir.dataDir}-${round}`)),
+    if (isLastOr("0.1.0"))
+      it("can be opened by at most one of several EmbeddedEngines that start concurrently", async ({
+        dir,
+      }) => {
+        const apps = await Promise.all(
+          (["old", "new", "old", "new"] as const).map((version) => dir.spawn(version)),
         );
-        const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
-        expect(winners.length).toBeLessThanOrEqual(1);
-        for (const [at, outcome] of outcomes.entries()) {
-          if (outcome.status === "fulfilled") continue;
-          // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
-          // when the winner is also 0.1.0. Later versions retry.
-          const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== ROOT;
-          if (isFirstRelease && /: locking .* ENOENT/.test(outcome.reason.message)) continue;
-          expect(outcome.reason).toMatchObject(locked);
+        let opened = 0;
+        for (let round = 0; round < 10; round++) {
+          // Use a new directory, since the release cannot open one that this checkout has had.
+          const outcomes = await Promise.allSettled(
+            apps.map((app) => app.call("startEmbedded", `${dir.dataDir}-${round}`)),
+          );
+          const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
+          expect(winners.length).toBeLessThanOrEqual(1);
+          for (const [at, outcome] of outcomes.entries()) {
+            if (outcome.status === "fulfilled") continue;
+            // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
+            // when the winner is also 0.1.0. Later versions retry.
+            const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== ROOT;
+            if (isFirstRelease && /: locking .* ENOENT/.test(outcome.reason.message)) continue;
+            expect(outcome.reason).toMatchObject(locked);
+          }
+          opened += winners.length;
+          await winners[0]?.close();
+          apps.push(apps.shift()!);
         }
-        opened += winners.length;
-        await winners[0]?.close();
-        apps.push(apps.shift()!);
-      }
-      expect(opened).toBeGreaterThan(0);
-    });
+        expect(opened).toBeGreaterThan(0);
+      });
 
-    it("goes back to the release through a backup", async ({ dir }) => {
-      const host = await dir.embed("new");
-      await host.call("put", "key", "value");
-      await dir.restoreWith("old");
-      expect(await (await dir.embed("old")).call("get", "key")).toBe("value");
-    });
+    if (isLastOr("0.1.0"))
+      it("goes back to the release through a backup", async ({ dir }) => {
+        const host = await dir.embed("new");
+        await host.call("put", "key", "value");
+        await dir.restoreWith("old");
+        expect(await (await dir.embed("old")).call("get", "key")).toBe("value");
+      });
 
-    if (release.hasJobs)
+    if (release.hasJobs && isLastOr("0.3.0"))
       it("goes back with its jobs, through backups", async ({ dir, expect }) => {
         const host = await dir.share("new");
         await host.call("openQueues");
@@ -421,7 +440,7 @@ describe.each(RELEASES)(
         expect((await dir.cli("new", "status")).includes("asks for backups")).toBe(!handsOver);
       });
 
-    if (!isConverted)
+    if (!isConverted && isLastOr())
       it("is refused by the release after an addition to a counter, until it is restored", async ({
         dir,
       }) => {
@@ -475,38 +494,39 @@ describe.each(RELEASES)(
         await expectAllWrites([await dir.share("new")], [upgraded, last]);
       });
 
-    it("has one host at a time while both versions compete for a path too long for a socket", async ({
-      dir,
-    }) => {
-      // The long path is the harder case. The tests above use a short one.
-      dir.dataDir += "-".repeat(120);
-      const versions = ["old", "new", "old", "new"] as const;
-      let alive = await Promise.all(versions.map((version) => dir.spawn(version)));
-      // This checkout would create format 2. The old guest keeps it from converting.
-      const creator = await dir.share("old");
-      await dir.share("old", { mayHost: false });
-      await creator.close();
-      await Promise.all(alive.map((app) => app.call("startShared", dir.dataDir)));
-      await Promise.all(alive.map((app) => app.call("startWriting")));
-      const all = [...alive];
-      for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
-        const host = await agreedHost(alive);
+    if (isLastOr("0.2.0"))
+      it("has one host at a time while both versions compete for a path too long for a socket", async ({
+        dir,
+      }) => {
+        // The long path is the harder case. The tests above use a short one.
+        dir.dataDir += "-".repeat(120);
+        const versions = ["old", "new", "old", "new"] as const;
+        let alive = await Promise.all(versions.map((version) => dir.spawn(version)));
+        // This checkout would create format 2. The old guest keeps it from converting.
+        const creator = await dir.share("old");
+        await dir.share("old", { mayHost: false });
+        await creator.close();
+        await Promise.all(alive.map((app) => app.call("startShared", dir.dataDir)));
+        await Promise.all(alive.map((app) => app.call("startWriting")));
+        const all = [...alive];
+        for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
+          const host = await agreedHost(alive);
+          await moreWrites(alive);
+          // Replace the host with the same version, so that both versions keep competing.
+          const replacement = await dir.share(host.checkout === ROOT ? "new" : "old");
+          await replacement.call("startWriting");
+          all.push(replacement);
+          await host[leave]();
+          alive = [...alive.filter((app) => app !== host), replacement];
+        }
+        await agreedHost(alive);
         await moreWrites(alive);
-        // Replace the host with the same version, so that both versions keep competing.
-        const replacement = await dir.share(host.checkout === ROOT ? "new" : "old");
-        await replacement.call("startWriting");
-        all.push(replacement);
-        await host[leave]();
-        alive = [...alive.filter((app) => app !== host), replacement];
-      }
-      await agreedHost(alive);
-      await moreWrites(alive);
-      await expectAllWrites(
-        alive,
-        all.filter((app) => !alive.includes(app)),
-      );
-      expectOneHostAtATime(all, 7);
-    });
+        await expectAllWrites(
+          alive,
+          all.filter((app) => !alive.includes(app)),
+        );
+        expectOneHostAtATime(all, 7);
+      });
   },
 );
 
