@@ -8,12 +8,15 @@ const root = join(import.meta.dirname, "..", "..", "..", "..");
 const vitest = join(root, "node_modules/vitest/vitest.mjs");
 const timeoutMs = 300_000;
 
-/** A bare vitest config. The repository's own would resolve packages to their sources. */
+/**
+ * A bare vitest config. The repository's own would resolve packages to their sources. Node.js loads the
+ * built workspaces itself, as it would if they were installed.
+ */
 const settings = `export default {
   test: {
     include: ["examples/**/*.test.ts"],
     pool: "forks",
-    server: { deps: { external: [/\\.cjs$/] } },
+    server: { deps: { external: [/\\.cjs$/, /\\/packages\\/[^/]+\\/lib\\/.*\\.js$/] } },
     testTimeout: 120_000,
     expect: { poll: { timeout: 15_000 } },
   },
