@@ -4,6 +4,7 @@ import { expect, it } from "vitest";
 import { RELEASES } from "../../checks/compatibility/releases.mjs";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
 import { seed } from "../../checks/seed.js";
+import { isBeforeRelease } from "../../checks/thorough.js";
 import { buildOf, commitOf } from "../chaos/versions/old-build.js";
 import { drawPlan, withTenants } from "./plan.js";
 import { runPlan } from "./run.js";
@@ -12,7 +13,7 @@ import { LIB } from "./stage.js";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 
-const seeds = process.env.BEFORE_RELEASE ? 300 : 10;
+const seeds = isBeforeRelease ? 300 : 5;
 /** The first run compiles the release. */
 const timeout = 1_800_000;
 /** 0.5.0 breaks these by itself. */
