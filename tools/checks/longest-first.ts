@@ -9,7 +9,7 @@ export const LONG_FILES = [
   "tools/checks/packages/frameworks.test.ts",
   "tools/checks/packages/one-package.test.ts",
   "tools/checks/packages/packages.test.ts",
-  "tools/checks/packages/newcomer.test.ts",
+  "tools/checks/packages/newcomer-git.test.ts",
   "tools/checks/packages/next.test.ts",
   "tools/checks/packages/sveltekit.test.ts",
   "tools/checks/compatibility/shared-directory/shared-directory.test.ts",

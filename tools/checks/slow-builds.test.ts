@@ -17,7 +17,7 @@ const select = () => new SlowBuilds(root, { "a.test.ts": ["src"] });
 /** Ends a run of `a.test.ts` whose tests have these results. */
 function run(...results: string[]): void {
   const module = {
-    project: { name: "interop" },
+    project: { name: "long" },
     relativeModuleId: "a.test.ts",
     state: () => (results.includes("failed") ? "failed" : "passed"),
     children: { allTests: () => results.map((state) => ({ result: () => ({ state }) })) },

@@ -9,7 +9,7 @@ const interop = "tools/checks/interop";
 const contract = [`${interop}/check-wire.ts`, "packages/proto/proto/d_engine"];
 
 /**
- * The tests that spend minutes on building other people's software, each with the paths that it is about.
+ * The slow tests that build or run other people's software, each with the paths that it is about.
  * Every other test runs on every change.
  */
 export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
@@ -21,6 +21,19 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     "packages/d-engine/src/framework",
     "packages/coordination/src/internal/framework-build.ts",
   ],
+  "tools/checks/packages/newcomer-git.test.ts": [
+    "tools/checks/packages/newcomer.ts",
+    "tools/build/ensure-built.mjs",
+    "tools/build/bundle.mjs",
+    "tools/build/console-page.mjs",
+    "tools/build/one-package",
+    "package.json",
+    "package-lock.json",
+    "tsconfig.json",
+    "tsconfig.base.json",
+    ".npmrc",
+    ".gitignore",
+  ],
   "tools/checks/platforms/windows.test.ts": [
     "tools/checks/platforms",
     "tools/build/one-package",
@@ -29,6 +42,14 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     "packages/server/src/local",
     "packages/d-engine/src/shared",
     "packages/d-engine/src/cli/held",
+  ],
+  // These two load no product code, so nothing else can change their results.
+  "tools/faults/model/model.test.ts": ["tools/faults/model"],
+  "tools/faults/test-gaps/commands.test.ts": [
+    "tools/faults/test-gaps",
+    "tools/checks/compiled-sources.ts",
+    "tsconfig.base.json",
+    "package-lock.json",
   ],
 };
 
@@ -57,10 +78,8 @@ export class SlowBuilds implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
-    if (!modules.some(({ project }) => project.name === "interop")) return;
-    const lines = this.leftOut.map((test) => `${test} (its paths are as when it last passed)\n`);
-    for (const line of lines) process.stdout.write(`left out: ${line}`);
-    if (report !== undefined) appendFileSync(`${report}.skipped`, lines.join(""));
+    // One group lists them all, so that a CI run names each only once.
+    if (modules.some(({ project }) => project.name === "interop")) this.#listLeftOut();
     if (process.env.CI !== undefined || unhandledErrors.length > 0) return;
     for (const module of modules) {
       const state = this.#states.get(module.relativeModuleId);
@@ -71,6 +90,12 @@ export class SlowBuilds implements Reporter {
       writeFileSync(join(this.#root, record), `${JSON.stringify(this.#passed, null, 2)}\n`);
       console.log(`${module.relativeModuleId} has passed; commit ${record}`);
     }
+  }
+
+  #listLeftOut(): void {
+    const lines = this.leftOut.map((test) => `${test} (its paths are as when it last passed)\n`);
+    for (const line of lines) process.stdout.write(`left out: ${line}`);
+    if (report !== undefined) appendFileSync(`${report}.skipped`, lines.join(""));
   }
 
   /** Hashes the files under these paths, except the tests in folders. Throws if a path is missing. */
