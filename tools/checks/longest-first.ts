@@ -25,6 +25,7 @@ export const LONG_FILES = [
   "examples/expand.test.ts",
   // Simulations follow each file with real processes, so that two of those seldom share the cores.
   "tools/faults/chaos/disks/disks.test.ts",
+  "tools/faults/applications/tenants.test.ts",
   "packages/jobs/test/generated/handlers.test.ts",
   "tools/faults/applications/applications.test.ts",
   "tools/faults/applications/takeover.test.ts",
