@@ -13,7 +13,9 @@ it("examples/expand grows one node to three voters under load, and no write fail
     expect(stdout).toMatch(new RegExp(`node ${id} \\| pulled 100 % of the snapshot`));
   }
   expect(stdout).toMatch(/^voters 1, 2, 3; learners none +[1-9]\d* writes, 0 failed/m);
-  expect(stdout).toMatch(/no write failed\nall stopped\n$/);
+  // A node may log a warning at any moment, such as one about a busy machine.
+  const ownLines = stdout.replaceAll(/^ {2}node \d \|.*\n/gm, "");
+  expect(ownLines).toMatch(/no write failed\nall stopped\n$/);
 }, 120_000);
 
 /** Returns the first of three consecutive free ports. */
