@@ -31,8 +31,9 @@ const etcdMethods = Object.values(etcd)
   .filter((value) => (value as DescService).kind === "service")
   .flatMap((service) => (service as DescService).methods);
 const allMethods = [...new Set([...EVERY_RPC, ...etcdMethods])];
-/** Methods that, with root rights, could legitimately lock the fuzzer out or break the quorum. */
+/** Methods that, with root rights, could legitimately lock the fuzzer out, break the quorum or stop writes. */
 const isAdministrative = (method: DescMethod): boolean =>
+  method.name === "Alarm" ||
   /Auth|Cluster|Election(Service)|Replication|Snapshot(Service)|Peer|Greeting/.test(
     method.parent.name,
   );

@@ -60,8 +60,15 @@ const headersTarget: FuzzTarget = {
 /** Returns what a reader emits when the bytes arrive in pieces of `pieceBytes`. */
 type Reading = (bytes: Buffer, pieceBytes: number) => readonly string[];
 
+/** Each piece is an object of 100 bytes, which would count as the reader's memory. This exceeds a frame. */
+const splitBytesMax = 32_768;
+
 function inPieces(bytes: Buffer, pieceBytes: number, push: (piece: Buffer) => void): void {
-  for (let at = 0; at < bytes.length; at += pieceBytes) push(bytes.subarray(at, at + pieceBytes));
+  for (let at = 0; at < bytes.length;) {
+    const end = at < splitBytesMax ? at + pieceBytes : bytes.length;
+    push(bytes.subarray(at, end));
+    at = end;
+  }
 }
 
 const frames: Reading = (bytes, pieceBytes) => {
