@@ -107,11 +107,12 @@ export class Publisher {
     // The messages that the caller publishes before its next `await` share a batch.
     await undefined;
     while (this.#queue.length > 0) {
+      const waiting = this.#queue.length;
       try {
         // A failure of `open` is a refusal, whereas that of a batch leaves its outcome unknown.
         if (clock.nowMs() >= this.#trustedUntilMs || scope?.stopReason) await this.#open();
       } catch (error) {
-        await this.#refuseQueued(error);
+        await this.#refuseQueued(error, waiting);
         continue;
       }
       const batch = this.#takeBatch();
@@ -137,12 +138,14 @@ export class Publisher {
     this.#trustedUntilMs = sentMs + trustedMs;
   }
 
-  async #refuseQueued(error: unknown): Promise<void> {
+  /** Only the first `waiting` messages have waited for all of the failed attempt. Later ones get their own. */
+  async #refuseQueued(error: unknown, waiting: number): Promise<void> {
     const { client, clock, scope } = this.#port;
     const isClosing = client.isClosed || scope?.stopReason !== undefined;
     const mayWait = isPassing(error) && !isClosing;
-    this.#queue = this.#queue.filter((message) => {
-      if (mayWait && message.hasTimeout && message.state === "queued") return true;
+    this.#queue = this.#queue.filter((message, at) => {
+      const hasTime = message.hasTimeout || at >= waiting;
+      if (mayWait && hasTime && message.state === "queued") return true;
       this.#queuedBytes -= message.name.length + message.value.length;
       message.reject(error);
       return false;
