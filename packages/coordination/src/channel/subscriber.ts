@@ -73,6 +73,8 @@ export class Subscriber {
   readonly #seen = new SeenMessages();
   #link: Link | undefined;
   #lastId = 0;
+  /** Subscriptions with a higher id came after the attempt to open a link began, so they get their own. */
+  #lastIdBeforeOpen = Number.POSITIVE_INFINITY;
   /** Set while `#run` runs. Aborting it makes `#run` look at the state again. */
   #interrupt: AbortController | undefined;
   #keptProcess: Timer | undefined;
@@ -152,7 +154,9 @@ export class Subscriber {
   }
 
   async #open(signal: AbortSignal): Promise<void> {
+    this.#lastIdBeforeOpen = this.#lastId;
     const id = await this.#port.open(0, signal);
+    this.#lastIdBeforeOpen = Number.POSITIVE_INFINITY;
     const toAdd = new Set(this.#entries.values());
     const live = new NameIndex<Entry>();
     this.#link = { id, live, toAdd, toRemove: [], received: 0, changes: 0, isChanging: false };
@@ -251,7 +255,8 @@ export class Subscriber {
     const isStarting = scope?.clusterState?.() === "starting";
     for (const entry of [...this.#entries.values()]) {
       const { hasBegun, member } = entry;
-      const waits = hasBegun || (isPassing(error) && (isStarting || member.hasTimeout));
+      const hasTime = isStarting || member.hasTimeout || entry.id > this.#lastIdBeforeOpen;
+      const waits = hasBegun || (isPassing(error) && hasTime);
       if (isFinal || !waits) this.#end(entry, failure ?? error);
       // The gap lasts until the older process has gone, which may take long.
       else if (isOutdated && !this.#hasWarned) member.onMissed();
