@@ -268,7 +268,7 @@ export const serverMutations = [
       'response.once("close", () => {\n' +
       "  this.#requests.shift();\n  this.#parse();\n});\n" +
       "this.#setup.handle(request, response, this);",
-    tests: ["packages/d-engine/test/transport-limits.test.ts"],
+    tests: ["packages/server/test/wire/http1-server.test.ts"],
   },
   {
     name: "leader-in-no-trailer",

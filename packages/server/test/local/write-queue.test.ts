@@ -1,3 +1,4 @@
+import { ClientSession } from "@d-engine/client";
 import {
   type AbstractKvClient,
   type KvWriteOutcome,
@@ -266,6 +267,17 @@ describe("WriteQueue", () => {
     host.of("b").fail(new EngineError("SESSION_EXPIRED", "the session does not exist"));
     await tick();
     await host.of("b").succeed();
+    expect(queue.beginDirect(hosted)).toBeGreaterThan(0);
+  });
+
+  it("holds direct writes back while a session that could not be confirmed has a write in flight", async () => {
+    const { queue, host, tick, commandOf, becomeHost } = setUp();
+    const hosted = becomeHost();
+    using _ = vi.spyOn(ClientSession.prototype, "mayHaveExpired", "get").mockReturnValue(true);
+    follow(queue.reserve().carry(commandOf("a")));
+    await tick();
+    expect([host.names(), queue.beginDirect(hosted)]).toEqual(["a", 0]);
+    await host.of("a").succeed();
     expect(queue.beginDirect(hosted)).toBeGreaterThan(0);
   });
 

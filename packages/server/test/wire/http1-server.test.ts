@@ -10,6 +10,34 @@ import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
 import { RequestTurns } from "../../src/wire/request-turns.js";
 import { RawSocket } from "../raw-socket.js";
 
+/** Starts a server with this handler, and opens a connection to it. */
+async function connectTo(clock, handle) {
+  const { metrics, events } = nodePorts(PORT_DEFAULTS, silentLogger, clock.nowMs);
+  const turns = new RequestTurns(clock, metrics);
+  const http = new Http1Server({ ...PORT_DEFAULTS, metrics, events, turns, handle });
+  const port = await freePort();
+  const server = createServer((socket) => http.serve(socket)).listen(port, "127.0.0.1");
+  await once(server, "listening");
+  const client = await RawSocket.open(`127.0.0.1:${port}`);
+  onTestFinished(() => {
+    client.close();
+    http.destroy();
+    server.close();
+  });
+  return { client, metrics };
+}
+
+it("starts a pipelined request only after the response before it has ended", async () => {
+  const responses = [];
+  const { client } = await connectTo(nodeClock, (_request, response) => responses.push(response));
+  client.send(Buffer.from("GET / HTTP/1.1\r\nhost: n\r\n\r\n".repeat(3)));
+  for (let ended = 0; ended < 3; ended++) {
+    await expect.poll(() => responses.length).toBeGreaterThan(ended);
+    expect(responses).toHaveLength(ended + 1);
+    responses[ended].end();
+  }
+});
+
 it("yields to the event loop partway through a batch of pipelined requests, then serves the rest", async () => {
   // Each request takes 4 ms, and a time slice ends only when the test runs the deferred callbacks.
   let nowMs = 0;
@@ -20,23 +48,10 @@ it("yields to the event loop partway through a batch of pipelined requests, then
     nowMs: () => nowMs,
     defer: (run: () => void) => void deferred.push(run),
   };
-  const { metrics, events } = nodePorts(PORT_DEFAULTS, silentLogger, clock.nowMs);
-  const http = new Http1Server({
-    ...{ ...PORT_DEFAULTS, metrics, events, turns: new RequestTurns(clock, metrics) },
-    handle: (_request, response) => {
-      nowMs += 4;
-      served += 1;
-      response.end();
-    },
-  });
-  const port = await freePort();
-  const server = createServer((socket) => http.serve(socket)).listen(port, "127.0.0.1");
-  await once(server, "listening");
-  const client = await RawSocket.open(`127.0.0.1:${port}`);
-  onTestFinished(() => {
-    client.close();
-    http.destroy();
-    server.close();
+  const { client, metrics } = await connectTo(clock, (_request, response) => {
+    nowMs += 4;
+    served += 1;
+    response.end();
   });
 
   client.send(Buffer.from("GET / HTTP/1.1\r\nhost: n\r\n\r\n".repeat(20)));
