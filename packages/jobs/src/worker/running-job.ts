@@ -520,8 +520,8 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   /**
-   * A handler that reads `attempt` without `attemptsMax` may compare it with the option `attempts`, and clean up
-   * for good. So it gets none of the attempts that its steps have earned.
+   * A handler that reads `attempt` without `attemptsMax` may compare it with the option `attempts`, and give up
+   * at that number. So it gets none of the attempts that its steps have earned.
    */
   get #seemsLast(): boolean {
     if (this.#read?.attempt !== true || this.#read.attemptsMax || this.isUndoing) return false;
