@@ -6,6 +6,7 @@ export {
   type ChangedPages,
   type CheckpointReader,
   type CleaningEffort,
+  type CleaningPass,
   DamagedPage,
   type KnownDamage,
   type PagedState,

@@ -1,6 +1,7 @@
 import type { LogIndex, StateRestoration, StateSnapshot } from "@d-engine/core";
 import type {
   CleaningEffort,
+  CleaningPass,
   PagedState,
   PageFailure,
   PageFlush,
@@ -21,7 +22,7 @@ export interface PagedMachine {
 }
 
 /** The store as it was when a pass of cleaning began. */
-interface CleaningPass {
+interface PassStart {
   readonly effort: CleaningEffort;
   readonly index: LogIndex;
   /** The number of events held. Compacted ones are dropped without a new entry. */
@@ -34,7 +35,7 @@ export class StorePages implements PagedState {
   readonly pager: Pager;
   readonly #machine: PagedMachine;
   #seenActivity = 0;
-  #lastPass: CleaningPass | undefined;
+  #lastPass: PassStart | undefined;
 
   constructor(pager: Pager, machine: PagedMachine) {
     this.pager = pager;
@@ -118,7 +119,7 @@ export class StorePages implements PagedState {
     return this.#machine.reclaim();
   }
 
-  clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined {
+  clean(effort: CleaningEffort, bytesMax: number): CleaningPass | undefined {
     const { fileBytes, liveBytes } = this.counts;
     const garbage = fileBytes - liveBytes + this.freedBytes;
     const [index, events] = [this.#machine.lastApplied(), this.forest.trees.events.size];

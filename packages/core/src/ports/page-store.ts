@@ -130,7 +130,7 @@ export interface PagedState extends ChangedPages {
    * Returns steps that mark the live pages of sparse files as changed, or `undefined` if no file is
    * worth it. They change at most about `bytesMax` bytes.
    */
-  clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined;
+  clean(effort: CleaningEffort, bytesMax: number): CleaningPass | undefined;
   /** Returns steps that read every stored page and check it. A whole pass updates `damage`. */
   scrub(): Iterator<void>;
 }
@@ -152,6 +152,12 @@ export interface KnownDamage {
 
 /** How much garbage cleaning leaves: most under load, and least for an operator. @internal */
 export type CleaningEffort = "busy" | "idle" | "thorough";
+
+/** The steps of one pass of cleaning. @internal */
+export interface CleaningPass extends Iterator<void> {
+  /** The live bytes that it has yet to mark. They must be written before all its files are free. */
+  readonly bytesLeft?: () => number;
+}
 
 /** A page could not be read, or is damaged. The state has reported it. @internal */
 export class PageFailure extends EngineError {}

@@ -1,6 +1,11 @@
 import { type Reader, Writer } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
-import type { ChangedPages, CleaningEffort, PageFlush } from "@d-engine/core/internal";
+import type {
+  ChangedPages,
+  CleaningEffort,
+  CleaningPass,
+  PageFlush,
+} from "@d-engine/core/internal";
 import { chooseVictims, relocate } from "./cleaner.js";
 import { Page, POINTER_BYTES } from "./page.js";
 import { PageCheck } from "./page-check.js";
@@ -59,10 +64,12 @@ export class Forest implements ChangedPages {
   }
 
   /** See `PagedState.clean`. */
-  clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined {
+  clean(effort: CleaningEffort, bytesMax: number): CleaningPass | undefined {
     if (this.space.pager.damage.count === 0) this.#stuckFiles.clear();
     const victims = chooseVictims(this.space, effort, bytesMax, this.#stuckFiles);
-    return victims.size === 0 ? undefined : relocate(this.#all, victims, this.#stuckFiles);
+    if (victims.size === 0) return undefined;
+    const steps = relocate(this.#all, victims, this.#stuckFiles);
+    return { next: () => steps.next(), bytesLeft: () => this.space.usedBytesOf(victims) };
   }
 
   /** See `PagedState.scrub`. Each step reads the newest stored roots, so it holds no files. */

@@ -68,6 +68,16 @@ export class PageSpace {
     return sum;
   }
 
+  /** The bytes of these files that the state still uses. */
+  usedBytesOf(files: Iterable<number>): number {
+    let sum = 0;
+    for (const file of files) {
+      const released = (this.#released.get(file) ?? 0) + (this.#flushing?.released.get(file) ?? 0);
+      sum += (this.files.get(file)?.liveBytes ?? 0) - released;
+    }
+    return sum;
+  }
+
   /** Makes all present pages immutable, and returns the pin that their reader must keep in use. */
   freeze(): FilePin {
     this.epoch++;

@@ -1,5 +1,5 @@
 import { EngineError, isEngineError, type Logger, type LogIndex } from "@d-engine/core";
-import { type CleaningEffort, PageFailure } from "@d-engine/core/internal";
+import { type CleaningEffort, type CleaningPass, PageFailure } from "@d-engine/core/internal";
 import { Cooldown } from "../snapshots/cooldown.js";
 import { Deferred } from "../snapshots/deferred.js";
 import type { LogBudget } from "../snapshots/log-budget.js";
@@ -68,7 +68,7 @@ export class Checkpointer {
   #wantsConversion = false;
   #mayHaveGarbage = true;
   #callers: Deferred<void> | undefined;
-  #cleaning: Iterator<void> | undefined;
+  #cleaning: CleaningPass | undefined;
   /** The effort for which no file was worth cleaning, since the last flush. */
   #cleanFor: CleaningEffort | undefined;
   /** Whether no file was worth cleaning, since the full disk was last measured. */
@@ -95,11 +95,15 @@ export class Checkpointer {
     if (pressure.awaitsUnusedFiles && !isWithinEntry()) return true;
     if (this.#failure !== undefined)
       return this.#changedShare >= changedLimits.failing && !this.#keepsInMemory;
-    const needsSpace = this.#needsRoot || (pressure.isTight && this.#task !== undefined);
+    const needsSpace = this.#needsRoot || (this.#task !== undefined && this.#cleansFirst);
     if (needsSpace && !isWithinEntry()) return true;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.
     return this.#changedShare >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
+  }
+
+  get #cleansFirst(): boolean {
+    return this.#pressure.isTight || this.#pressure.hasNoSpaceBeside(this.#cleaning);
   }
 
   /** A flush frees no file, so one long entry after another could use up a full disk. */

@@ -76,7 +76,7 @@ class Bed {
       expect(ticks, "the ticks for which applying was held").toBeLessThan(heldTicksMax);
       this.heldTicks = Math.max(this.heldTicks, ticks);
       await (ticks === 0
-        ? this.clock.advanceUntil(() => !checkpointer.holdsApply, 1)
+        ? this.clock.advanceUntil(() => !checkpointer.holdsApply, tickMs)
         : this.ticks(1));
     }
     store.apply((store.lastApplied + 1) as LogIndex, command);
@@ -95,11 +95,11 @@ class Bed {
   }
 
   /** Deletes every third key, in an order that touches all files all the time. */
-  async deleteThird(afterEach?: () => void): Promise<void> {
+  async deleteThird(afterEach?: () => Promise<void> | void): Promise<void> {
     const count = Math.floor(this.keys / 3);
     for (let at = 0; at < count; at++) {
       await this.apply(encodeDelete(slab, utf8(keyOf(3 * ((at * 7_919) % count)))));
-      afterEach?.();
+      await afterEach?.();
     }
   }
 
@@ -138,6 +138,25 @@ describe("A checkpointer on a full disk", () => {
     expect(bed.pages.bytes).toBeLessThan(bytes);
     expect(bed.heldTicks).toBe(0);
   });
+
+  it.each([7, 9])(
+    "leaves space for the log while deletes arrive during a pass of cleaning (seed %i)",
+    async (seed) => {
+      const bed = await Bed.full();
+      const { clock, pages } = bed;
+      const random = new Prng(seed);
+      bed.keptRevisions = random.int(0, 1_500);
+      const pauseShare = random.next() / 4;
+      pages.sizeBytes += (random.next() * MIB) / 8;
+      pages.sync = () => new Promise((resolve) => clock.setTimer(random.int(1, 20), resolve));
+      await bed.deleteThird(async () => {
+        if (random.next() < pauseShare) await clock.advance(1);
+      });
+      expect(bed.counters.checkpointsFailed).toBe(0);
+      // A log segment takes up to a tenth of the reserve.
+      expect(pages.freeBytesMin).toBeGreaterThan(bed.disk.reserveBytes / 10);
+    },
+  );
 
   it("waits for the files that views keep, instead of running out of space", async () => {
     const bed = await Bed.full();

@@ -1,5 +1,5 @@
 import type { Clock } from "@d-engine/core";
-import type { PagedState, PageStore } from "@d-engine/core/internal";
+import type { CleaningPass, PagedState, PageStore } from "@d-engine/core/internal";
 
 export interface DiskPressureSetup {
   readonly state: Pick<PagedState, "disk" | "changedBytes" | "freedBytes" | "counts">;
@@ -29,6 +29,8 @@ export class DiskPressure {
   readonly #setup: DiskPressureSetup;
   #isFull = false;
   #freeBytes = 0;
+  /** The size of all page files when the free space was measured. */
+  #pagesBytes = 0;
   /** The size of the files that only views still need. */
   #unusedBytes = 0;
   #unusedChangedMs = 0;
@@ -49,6 +51,7 @@ export class DiskPressure {
     if (unusedBytes !== this.#unusedBytes) this.#unusedChangedMs = clock.nowMs();
     this.#unusedBytes = unusedBytes;
     this.#freeBytes = pages.freeBytes() ?? Number.POSITIVE_INFINITY;
+    this.#pagesBytes = pages.bytes;
     this.#garbageBytes = fileBytes - liveBytes;
   }
 
@@ -65,9 +68,22 @@ export class DiskPressure {
 
   /** The live bytes that a pass of cleaning may rewrite, or 0 if there is nothing to gain. */
   get cleaningBytes(): number {
-    if (this.#garbageBytes < this.#bytes("gain")) return 0;
+    return this.#garbageBytes < this.#bytes("gain") ? 0 : this.#rewritableBytes;
+  }
+
+  get #rewritableBytes(): number {
+    const { state, pages } = this.#setup;
+    const freeBytes = this.#freeBytes - (pages.bytes - this.#pagesBytes);
     // The rest is for the log, and for the pages that refer to the rewritten ones.
-    return Math.max(0, ((this.#freeBytes - this.#setup.state.changedBytes) * 3) / 4);
+    return Math.max(0, ((freeBytes - state.changedBytes) * 3) / 4);
+  }
+
+  /**
+   * Whether applying would take space that a pass of cleaning needs. A pass may free nothing before
+   * its end, so one that does not fit can leave the disk full for good.
+   */
+  hasNoSpaceBeside(pass: CleaningPass | undefined): boolean {
+    return this.#isFull && (pass?.bytesLeft?.() ?? 0) > this.#rewritableBytes;
   }
 
   /** Whether cleaning must go before applying, which makes garbage faster than cleaning removes it. */

@@ -10,6 +10,10 @@ export class SizedPages implements PageStore {
   sizeBytes: number;
   /** The number of files that were begun. */
   created = 0;
+  /** The least free space that a new file has left. */
+  freeBytesMin = Number.POSITIVE_INFINITY;
+  /** A commit waits for this. */
+  sync: (() => Promise<void>) | undefined;
   readonly #files = new Map<number, Buffer>();
   #rooted: readonly number[] = [];
   #lastRooted = 0;
@@ -43,7 +47,9 @@ export class SizedPages implements PageStore {
         pieces.push(Buffer.from(piece));
       },
       commit: async () => {
+        if (this.sync !== undefined) await this.sync();
         if (bytes > 0) this.#files.set(file, Buffer.concat(pieces));
+        this.freeBytesMin = Math.min(this.freeBytesMin, this.freeBytes());
       },
       close: async () => undefined,
     };
