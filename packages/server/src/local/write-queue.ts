@@ -290,12 +290,15 @@ export class WriteQueue {
   #openSession(): void {
     if (this.#isOpening) return;
     this.#isOpening = true;
-    const failAll = (error: unknown): void => {
-      for (const write of this.#waiting.all()) if (write.needsSession) write.reject(error);
+    // A later write gets its own attempt, because this one may time out long before it would.
+    const lastOrder = this.#lastOrder;
+    const fail = (error: unknown): void => {
+      for (const write of this.#waiting.all())
+        if (write.needsSession && write.order <= lastOrder) write.reject(error);
     };
     void this.#setup.session
       .open()
-      .catch(failAll)
+      .catch(fail)
       .then(() => {
         this.#isOpening = false;
         this.#advance();

@@ -290,6 +290,22 @@ describe("WriteQueue", () => {
     expect(a.error).toMatchObject({ code: "CLUSTER_UNAVAILABLE", outcome: "rejected" });
   });
 
+  it("does not fail a write for an attempt to open the session that began before it", async () => {
+    const { client, socket, tick, put } = setUp();
+    const opening = Promise.withResolvers<ClientSession>();
+    vi.spyOn(client, "openSession").mockReturnValueOnce(opening.promise);
+    const early = put("a");
+    await tick(29_000);
+    const late = put("b");
+    opening.reject(unreachable());
+    await tick();
+    expect([early.error?.outcome, late.error, socket.names()]).toEqual([
+      "rejected",
+      undefined,
+      "b",
+    ]);
+  });
+
   it("times out and aborts waiting writes, and never sends them", async () => {
     const { socket, tick, put, putAll } = setUp();
     await putAll("a");
