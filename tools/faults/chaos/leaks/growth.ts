@@ -18,7 +18,8 @@ export type Limits<Sample> = { readonly [Field in keyof Sample]?: number };
 
 /**
  * Compares the lowest values of two groups of samples. A leak raises those, but a passing peak does
- * not. Leaves out the fields that a group lacks.
+ * not. Descriptors also dip, when a fault closes connections, so their medians are compared. Leaves
+ * out the fields that a group lacks.
  */
 export function growthsOf<Sample extends object>(
   owner: string,
@@ -27,10 +28,12 @@ export function growthsOf<Sample extends object>(
   operations: number,
 ): Growth[] {
   return (Object.entries(limits) as [keyof Sample & string, number][]).flatMap(([field, limit]) => {
-    const lowest = (samples: readonly Sample[]) =>
-      Math.min(...samples.flatMap((sample) => (sample[field] as number | undefined) ?? []));
-    const grown = lowest(late) - lowest(early);
-    return Number.isFinite(grown) ? { what: `${field} of ${owner}`, grown, limit, operations } : [];
+    const [before, after] = [early, late].map((samples) => {
+      const values = samples.flatMap((sample) => (sample[field] as number | undefined) ?? []);
+      return values.sort((a, b) => a - b)[field === "descriptors" ? values.length >> 1 : 0];
+    });
+    if (before === undefined || after === undefined) return [];
+    return { what: `${field} of ${owner}`, grown: after - before, limit, operations };
   });
 }
 

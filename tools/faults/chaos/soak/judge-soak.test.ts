@@ -42,6 +42,13 @@ describe("judgeSoak", () => {
     ]);
   });
 
+  it("lets a fault that closes connections neither fake a leak nor hide one", () => {
+    const steady = record((_, atS) => ({ descriptors: atS === 1_500 ? 27 : 39 }));
+    expect(judgeSoak(steady).violations).toEqual([]);
+    const leaking = record((_, atS) => ({ descriptors: atS === 3_000 ? 0 : atS / 300 }));
+    expect(judgeSoak(leaking).violations).toEqual([expect.stringMatching(/^descriptors /)]);
+  });
+
   it("finds calls that become slower", () => {
     expect(judgeSoak(record((_, atS) => ({ cpuMs: atS ** 2 }))).violations).toEqual([
       expect.stringContaining("2.0 times as much CPU time"),
