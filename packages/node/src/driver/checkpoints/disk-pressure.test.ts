@@ -153,7 +153,7 @@ describe("A checkpointer on a full disk", () => {
         if (random.next() < pauseShare) await clock.advance(1);
       });
       expect(bed.counters.checkpointsFailed).toBe(0);
-      // A log segment takes up to a tenth of the reserve.
+      // A log segment can be a tenth of the reserve.
       expect(pages.freeBytesMin).toBeGreaterThan(bed.disk.reserveBytes / 10);
     },
   );

@@ -80,7 +80,7 @@ export class DiskPressure {
 
   /**
    * Whether applying would take space that a pass of cleaning needs. A pass may free nothing before
-   * its end, so one that does not fit can leave the disk full for good.
+   * its end, so one that does not fit can leave the disk full permanently.
    */
   hasNoSpaceBeside(pass: CleaningPass | undefined): boolean {
     return this.#isFull && (pass?.bytesLeft?.() ?? 0) > this.#rewritableBytes;
