@@ -19,9 +19,23 @@ export interface LazySessionSetup {
   readonly onIdle?: () => void;
 }
 
+/** Calls that come this close together fail together, and start no further attempt. */
+const lateMsMin = 100;
+
+/** A call that waits for the session. */
+interface Waiter {
+  readonly sinceMs: number;
+  readonly resolve: (session: ClientSession) => void;
+  readonly reject: (error: unknown) => void;
+  /** Ends the extra wait of a call that joined an attempt which has timed out. */
+  extraWait?: Timer;
+}
+
 /** An exactly-once session that opens on first use, and again after it has ended. @internal */
 export class LazySession {
   readonly #setup: LazySessionSetup;
+  /** In the order of the calls. */
+  readonly #waiters = new Set<Waiter>();
   #opening: Promise<ClientSession> | undefined;
   #open: ClientSession | undefined;
   #users = 0;
@@ -99,28 +113,59 @@ export class LazySession {
 
   async #awaitSession({ signal, timeoutMs }: CallOptions = {}): Promise<ClientSession> {
     this.#opening ??= this.#newSession();
-    const opened = abortable(this.#opening, signal);
-    if (timeoutMs === undefined) return await opened;
+    const { clock } = this.#setup;
+    const { promise, resolve, reject } = Promise.withResolvers<ClientSession>();
     let timer: Timer | undefined;
-    const late = new Promise<never>((_, reject) => {
+    if (timeoutMs !== undefined) {
       const message = `the store did not respond within ${timeoutMs} ms; the write was not sent`;
       const fail = (): void => reject(new EngineError("CLUSTER_UNAVAILABLE", message));
-      timer = this.#setup.clock.setTimer(checkTimeout(timeoutMs), fail);
-    });
-    return await Promise.race([opened, late]).finally(() => timer?.cancel());
+      timer = clock.setTimer(checkTimeout(timeoutMs), fail);
+    }
+    const waiter: Waiter = { sinceMs: clock.nowMs(), resolve, reject };
+    this.#waiters.add(waiter);
+    try {
+      return await abortable(promise, signal);
+    } finally {
+      this.#waiters.delete(waiter);
+      timer?.cancel();
+      waiter.extraWait?.cancel();
+    }
   }
 
   #newSession(): Promise<ClientSession> {
+    const beganMs = this.#setup.clock.nowMs();
     const opening = this.#setup.open().catch(notSent);
     const forget = (): void => {
       if (this.#opening === opening) this.#forget();
     };
-    opening.then((session) => {
-      if (this.#opening !== opening) return;
-      this.#open = session;
-      session.expired.addEventListener("abort", forget, { once: true });
-    }, forget);
+    opening.then(
+      (session) => {
+        if (this.#opening !== opening) return;
+        this.#open = session;
+        session.expired.addEventListener("abort", forget, { once: true });
+        for (const waiter of this.#waiters) waiter.resolve(session);
+      },
+      (error: unknown) => {
+        if (this.#opening !== opening) return;
+        this.#forget();
+        this.#failWaiters(error, beganMs);
+      },
+    );
     return opening;
+  }
+
+  /** After a timeout, a call that joined late waits on until it has had as much time as the first. */
+  #failWaiters(error: unknown, beganMs: number): void {
+    const isTimeout =
+      isEngineError(error, "CLUSTER_UNAVAILABLE") || isEngineError(error, "CONNECTION_TIMEOUT");
+    for (const waiter of this.#waiters) {
+      const lateMs = waiter.sinceMs - beganMs;
+      if (!isTimeout || this.#isStopped || lateMs < lateMsMin) waiter.reject(error);
+      else {
+        waiter.extraWait = this.#setup.clock.setTimer(lateMs, () => waiter.reject(error));
+        this.#opening ??= this.#newSession();
+      }
+    }
   }
 
   #forget(): void {
