@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { getHeapCodeStatistics, getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { loadFreeBytesReader } from "./allocator.js";
 
 /** What a process holds after a full garbage collection. Only Linux reports the optional fields. */
 export interface Usage {
-  /** The heap without V8's machine code and bytecode, which come and go by the megabyte. */
+  /** The heap without V8's spaces for code and its metadata, which come and go by the megabyte. */
   readonly heapBytes: number;
   /** Buffers and other memory that JavaScript objects own outside the heap. */
   readonly bufferBytes: number;
@@ -39,13 +39,14 @@ export async function readUsage(): Promise<Usage> {
   collect();
   await nextIteration();
   collect();
-  const { heapUsed, external } = process.memoryUsage();
-  const code = getHeapCodeStatistics();
+  const { external } = process.memoryUsage();
+  // The trusted spaces hold bytecode and the compilers' tables, and never a JavaScript object.
+  const spaces = getHeapSpaceStatistics().filter((one) => !/code|trusted/.test(one.space_name));
   const anonymous = anonymousBytesInUse();
   const open = openDescriptors();
   const pageFiles = new Set(open?.filter((path) => path.endsWith(".pages")));
   return {
-    heapBytes: heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
+    heapBytes: spaces.reduce((sum, space) => sum + space.space_used_size, 0),
     bufferBytes: external,
     nativeBytes: anonymous && anonymous - getHeapStatistics().total_physical_size - external,
     descriptors: open && open.filter((path) => /^(\/|socket:)/.test(path)).length - pageFiles.size,
