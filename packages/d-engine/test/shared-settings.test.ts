@@ -42,6 +42,26 @@ describe("a host that does not listen", () => {
     },
   );
 
+  it("gives a process that has asked twice more time to lock the directory", async () => {
+    const [directory, listen] = [temporaryDirectory(), await freeAddress()];
+    let skippedMs = 0;
+    const { clock: real, startEngine } = nodeElectionDeps;
+    // Once the directory is free, the old host sees five seconds pass before the new one locks it.
+    const nowMs = () => real.nowMs() + skippedMs;
+    const old = await share(directory, {}, { ...nodeElectionDeps, clock: { ...real, nowMs } });
+    const startSlowly: ElectionDeps["startEngine"] = async (...args) => {
+      const untilMs = skippedMs + 5_000;
+      await vi.waitUntil(() => {
+        skippedMs += 50;
+        return old.engine !== undefined || skippedMs >= untilMs;
+      }, patience);
+      return await startEngine(...args);
+    };
+    const deps = { ...nodeElectionDeps, startEngine: startSlowly };
+    const app = await share(directory, { listen, inThread: false }, deps);
+    expect(app.engine?.address).toBe(listen);
+  });
+
   it("keeps serving if the new process cannot listen or join", async () => {
     const { joining } = await clusterToJoin();
     const directory = temporaryDirectory();
