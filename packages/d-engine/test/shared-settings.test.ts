@@ -42,18 +42,20 @@ describe("a host that does not listen", () => {
     },
   );
 
-  it("gives a process that has asked twice more time to lock the directory", async () => {
+  it.each([1, 3])("hands over to one that is slow to lock, beside %i others", async (count) => {
     const [directory, listen] = [temporaryDirectory(), await freeAddress()];
-    let skippedMs = 0;
     const { clock: real, startEngine } = nodeElectionDeps;
-    // Once the directory is free, the old host sees five seconds pass before the new one locks it.
-    const nowMs = () => real.nowMs() + skippedMs;
-    const old = await share(directory, {}, { ...nodeElectionDeps, clock: { ...real, nowMs } });
+    let skippedMs = 0;
+    const clock = { ...real, nowMs: () => real.nowMs() + skippedMs };
+    const others: HostElection[] = [];
+    while (others.length < count)
+      others.push(await share(directory, {}, { ...nodeElectionDeps, clock }));
+    // Once the directory is free, the others see five seconds pass before the new one locks it.
     const startSlowly: ElectionDeps["startEngine"] = async (...args) => {
       const untilMs = skippedMs + 5_000;
       await vi.waitUntil(() => {
-        skippedMs += 50;
-        return old.engine !== undefined || skippedMs >= untilMs;
+        skippedMs += 20;
+        return others.some(({ engine }) => engine) || skippedMs >= untilMs;
       }, patience);
       return await startEngine(...args);
     };

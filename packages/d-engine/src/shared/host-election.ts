@@ -63,11 +63,9 @@ const hiddenHostRetryMs = 100;
 const takeoverStaggerMs = 25;
 /** Delays a CLI command's takeover so that regular engines get to take over first. */
 const temporaryDelayMs = 300;
-/**
- * How long a process leaves the directory to one that takes precedence. If that one asks for another
- * handover, it is slow rather than stuck, and gets `slowPrecedenceMs`.
- */
+/** How long a process leaves the directory to one that takes precedence. */
 const precedenceMs = 2_000;
+/** The wait that follows a long one within this time. A process that came too late asks again. */
 const slowPrecedenceMs = 20_000;
 
 /**
@@ -108,8 +106,8 @@ export class HostElection implements SharedSurroundings {
   /** Resolves when this process has released everything it held in the directory. */
   readonly #left: Promise<void>;
   #hasServed = false;
-  /** How often this process has agreed to hand over since another one last served it. */
-  #handovers = 0;
+  /** When the last long wait for a better host ended. */
+  #longWaitAtMs = Number.NEGATIVE_INFINITY;
   #engine: EmbeddedEngine | ThreadedEngine | undefined;
   #hosted: AbstractKvClient | undefined;
   #silent: SilentHost | undefined;
@@ -350,12 +348,17 @@ export class HostElection implements SharedSurroundings {
 
   async #letBetterHostGoFirst(directory: GuestDirectory): Promise<void> {
     const { clock } = this.#deps;
-    const untilMs = clock.nowMs() + (this.#handovers > 1 ? slowPrecedenceMs : precedenceMs);
+    const fromMs = clock.nowMs();
+    const isRepeated = fromMs < this.#longWaitAtMs + slowPrecedenceMs;
+    const untilMs = fromMs + (isRepeated ? slowPrecedenceMs : precedenceMs);
     // If the lock directory cannot be read, the attempt to host creates it or reports why.
     const isAwaited = () => awaitsBetterHost(directory, this).catch(() => false);
     while (!this.isClosed && clock.nowMs() < untilMs && (await isAwaited())) {
       await this.#pause(takeoverStaggerMs);
     }
+    // The wait is shorter if another process has begun its own earlier, and has taken over.
+    if (!isRepeated && clock.nowMs() > fromMs + precedenceMs / 2)
+      this.#longWaitAtMs = clock.nowMs();
   }
 
   /** Hosts until the engine stops, and resolves to its failure, if any. */
@@ -365,10 +368,6 @@ export class HostElection implements SharedSurroundings {
     const stop = (): void => hosting.abort(new EngineError("CLOSED", "the engine is closed"));
     this.#closing.signal.addEventListener("abort", stop);
     if (this.isClosed) stop();
-    const onHandOver = (): void => {
-      if (!hosting.signal.aborted) this.#handovers += 1;
-      stop();
-    };
     const claim = {
       directory: this.#joined.current?.ref,
       needsStore: this.#hasServed || isTemporary,
@@ -379,7 +378,7 @@ export class HostElection implements SharedSurroundings {
     // calls are waiting for.
     this.#connection?.client.expectRetry();
     try {
-      const given = { ...config, dataDir: this.#joined.path, claim, onHandOver };
+      const given = { ...config, dataDir: this.#joined.path, claim, onHandOver: stop };
       return await this.#host(await this.#deps.startEngine(given, hosting.signal), hosting.signal);
     } catch (error) {
       if (hosting.signal.aborted) return undefined;
@@ -459,7 +458,6 @@ export class HostElection implements SharedSurroundings {
     const reaching = reachHost(directory, visit.signal, this.#newHost, this.#reachOptions);
     const reached = reaching.then((holder) => {
       if (visit.signal.aborted) return;
-      this.#handovers = 0;
       this.#connection?.client.prepare();
       this.#startServing(directory, holder);
       const { pid, machine, sinceMs } = holder ?? {};
