@@ -74,6 +74,7 @@ export default defineConfig(({ mode }) => {
   return {
     test: {
       reporters: ["default", failedTests, ...(slowBuilds ? [slowBuilds] : [])],
+      globalSetup: isBuilt ? ["tools/checks/code-cache/global-setup.ts"] : [],
       sequence: { sequencer: LongestFirst },
       projects: groups.map(([name, include], at) => ({
         ...fromSource,

@@ -75,6 +75,7 @@ export function readEntryPoints(): Set<string> {
   const found = new Set([
     "vitest.config.ts",
     "tools/checks/equal-bytes.ts",
+    "tools/checks/code-cache/global-setup.ts",
     "tools/checks/isolate-tests.ts",
     "tools/checks/seed-properties.ts",
     "tools/harness/src/index.ts",

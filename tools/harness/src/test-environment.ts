@@ -1,6 +1,7 @@
 /** Runs before each test file of the groups that start nodes, and sets what those inherit. */
 import { readFileSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "vitest";
 
 const memoryFolder = "/dev/shm";
@@ -11,6 +12,9 @@ const downloads = /\/tools\/(?:build|checks\/(?:packages|platforms))\//;
 /** Files that install packages, or are about disks or inode numbers, which a tmpfs never reuses. */
 const needsDisk =
   /\/(?:build|checks|crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
+/** Files that measure memory or time, or are about how the package is built and loaded. */
+const needsPlainStart = /\/(?:bench|leaks|tools\/build|tools\/checks\/(?:packages|platforms))\//;
+const codeCache = join(import.meta.dirname, "..", "..", "checks", "code-cache", "preload.cjs");
 
 function hasRoomInMemory(): boolean {
   if (process.platform !== "linux") return false;
@@ -25,6 +29,7 @@ function hasRoomInMemory(): boolean {
 const { env } = process;
 env.ORIGINAL_TMPDIR ??= tmpdir();
 env.ORIGINAL_CA_CERTS ??= env.NODE_EXTRA_CA_CERTS ?? "";
+env.ORIGINAL_NODE_OPTIONS ??= env.NODE_OPTIONS ?? "";
 
 const path = expect.getState().testPath ?? "";
 // A shared disk can stall for longer than an election timeout.
@@ -33,5 +38,7 @@ env.TMPDIR = isInMemory ? memoryFolder : env.ORIGINAL_TMPDIR;
 // With extra certificates, Node.js 20 parses its whole root store at each start, in about 150 ms.
 env.NODE_EXTRA_CA_CERTS = downloads.test(path) ? env.ORIGINAL_CA_CERTS : "";
 if (env.ORIGINAL_CA_CERTS !== "") env.npm_config_cafile ??= env.ORIGINAL_CA_CERTS;
+const preload = needsPlainStart.test(path) ? "" : ` --require ${JSON.stringify(codeCache)}`;
+env.NODE_OPTIONS = env.ORIGINAL_NODE_OPTIONS + preload;
 // A forked program must resolve packages as a user's does, without the conditions of this worker.
 process.execArgv = [];

@@ -1,0 +1,1 @@
+require("./cached-modules.cjs").useCache();
