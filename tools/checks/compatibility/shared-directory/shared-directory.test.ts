@@ -27,7 +27,8 @@ const tooNew = {
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
 
-describe.each(RELEASES)(
+// The last release goes first, because the others can be built with the packages that it installs.
+describe.each(RELEASES.toReversed())(
   "a data directory shared by version $version and this checkout",
   (release) => {
     const isConverted = release.formats.directory < DIRECTORY_FORMAT;
