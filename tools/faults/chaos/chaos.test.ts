@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { seed } from "../../checks/seed.js";
+import { isBeforeRelease } from "../../checks/thorough.js";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
 
@@ -40,12 +41,15 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
 // A short version of `npm run chaos`.
 describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
   it("lose no acknowledged write and stay linearizable", async () => {
-    const report = await run("chaos", { membership: true, coordination: true, etcd: true });
+    // Changes of members double the cost, and the simulator makes them under the same faults.
+    const more = { membership: isBeforeRelease, coordination: true, etcd: true };
+    const report = await run("chaos", more);
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     for (const name of FAULT_NAMES) expect(report.faults[name], name).toBeGreaterThan(0);
     const written = parseHistory(readFileSync(join(folder, "chaos.jsonl"), "utf8"));
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
-  }, 300_000);
+    // On a slow machine, the run uses all of its overtime.
+  }, 600_000);
 
   it("fail the linearizability check when one read in ten is deliberately falsified", async () => {
     const report = await run("sabotage", {

@@ -3,10 +3,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "vitest";
 import { seed } from "../../../checks/seed.js";
+import { isBeforeRelease } from "../../../checks/thorough.js";
 import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.js";
 import { APIS, replayCommand } from "./plan.js";
 
 const build = join(import.meta.dirname, "../../../..");
+
+/** These two rounds trouble the engine, which is the same under both APIs. */
+const repeated = ["bullmq pool", "bullmq expiry"];
 
 // A short version of `npm run job-faults`.
 const rounds = APIS.flatMap((api) =>
@@ -14,7 +18,7 @@ const rounds = APIS.flatMap((api) =>
     api,
     round,
   })),
-);
+).filter(({ api, round }) => isBeforeRelease || !repeated.includes(`${api} ${round}`));
 
 it.concurrent.for(rounds)(
   "runs every job with its data and finishes it once, through faults ($api, $round)",
