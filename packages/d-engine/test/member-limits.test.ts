@@ -86,7 +86,9 @@ describe("members with different limits", () => {
   });
 
   it("replicate an entry that was logged before all of them lowered their limits", async () => {
-    const cluster = await clusterOf(large, large, large);
+    // All members share this thread, which the large entry can block for seconds on a busy machine.
+    const patient = { ...large, electionTimeoutMs: 5_000 };
+    const cluster = await clusterOf(patient, patient, patient);
     await cluster.lead(1);
     await cluster.node(3).close();
     // Larger than the send queue of a member with small limits.
