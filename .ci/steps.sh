@@ -119,7 +119,7 @@ finish() {
   printf '\n== summary\n'
   printf '   %s\n' ${summary[@]+"${summary[@]}"} ${current:+"interrupted: $current"}
   for name in ${failed[@]+"${failed[@]}"}; do
-    if [ -f "$reports/$name.failed" ]; then head -n 5 "$reports/$name.failed" | sed "s/^/     $name: /"; fi
+    if [ -f "$reports/$name.failed" ]; then head -n 10 "$reports/$name.failed" | sed "s/^/     $name: /"; fi
   done
   if [ "$code" -ne 0 ]; then
     echo "   FAILED after $SECONDS s, with SEED=$SEED"

@@ -12,7 +12,7 @@ delete process.env.STEP_REPORT;
  */
 export const failedTests: Reporter = {
   onTestRunEnd(modules, unhandledErrors) {
-    const lines = unhandledErrors.map((error) => line("unhandled error", error));
+    const lines: string[] = [];
     const skipped: string[] = [];
     for (const module of modules) {
       const path = module.relativeModuleId;
@@ -27,6 +27,8 @@ export const failedTests: Reporter = {
         skipped.push(`${path} > ${test.fullName}${note ? ` (${note})` : ""}\n`);
       }
     }
+    // The summary shows only the first lines, and these errors often follow from a failed test.
+    lines.push(...unhandledErrors.map((error) => line("unhandled error", error)));
     if (report !== undefined) {
       writeFileSync(`${report}.failed`, lines.join(""));
       writeFileSync(`${report}.skipped`, skipped.join(""));
