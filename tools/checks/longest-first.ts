@@ -7,6 +7,7 @@ export const LONG_FILES = [
   "tools/checks/interop/kubernetes.test.ts",
   "tools/checks/platforms/windows.test.ts",
   "tools/checks/packages/frameworks.test.ts",
+  "tools/checks/packages/package-tools.test.ts",
   "tools/checks/packages/one-package.test.ts",
   "tools/checks/packages/packages.test.ts",
   "tools/checks/packages/newcomer-git.test.ts",

@@ -1,12 +1,30 @@
 import { createHash } from "node:crypto";
-import { appendFileSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { appendFileSync, globSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join, sep } from "node:path";
 import type { Reporter, TestModule } from "vitest/node";
 import { report } from "./failed-tests.js";
 import { listPaths } from "./tidy/checkout.js";
 
+const root = join(import.meta.dirname, "..", "..");
 const interop = "tools/checks/interop";
 const contract = [`${interop}/check-wire.ts`, "packages/proto/proto/d_engine"];
+const etcdApi = "packages/etcd/src";
+const http2 = ["packages/rpc/src", "packages/server/src/wire"];
+const frameworks = [
+  "tools/checks/packages/example-app.ts",
+  "packages/d-engine/src/framework",
+  "packages/coordination/src/internal/framework-build.ts",
+];
+const bundle = ["tools/build/one-package", "package.json"];
+const wholeApp = [...frameworks, ...bundle, "tools/checks/packages/app-life.ts"];
+const operatingSystem = [
+  "tools/checks/platforms",
+  "tools/build/one-package",
+  "packages/platform/src",
+  "packages/storage/src/node",
+  "packages/server/src/local",
+  "packages/d-engine/src/shared",
+];
 
 /**
  * The slow tests that build or run other people's software, each with the paths that it is about.
@@ -15,11 +33,26 @@ const contract = [`${interop}/check-wire.ts`, "packages/proto/proto/d_engine"];
 export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
   [`${interop}/go.test.ts`]: [`${interop}/go`, ...contract],
   [`${interop}/rust.test.ts`]: [`${interop}/rust`, ...contract],
-  [`${interop}/kubernetes.test.ts`]: [`${interop}/kubernetes`, "packages/etcd/src"],
-  "tools/checks/packages/frameworks.test.ts": [
-    "tools/checks/packages/example-app.ts",
-    "packages/d-engine/src/framework",
-    "packages/coordination/src/internal/framework-build.ts",
+  [`${interop}/kubernetes.test.ts`]: [`${interop}/kubernetes`, etcdApi],
+  [`${interop}/etcd-clients.test.ts`]: [`${interop}/etcd`, etcdApi],
+  [`${interop}/patroni.test.ts`]: [etcdApi],
+  [`${interop}/h2spec.test.ts`]: [`${interop}/h2spec`, ...http2],
+  [`${interop}/proxies.test.ts`]: [`${interop}/reverse-proxy.ts`, "packages/client/src", ...http2],
+  "tools/checks/packages/frameworks.test.ts": frameworks,
+  "tools/checks/packages/next.test.ts": ["examples/next", ...wholeApp],
+  "tools/checks/packages/sveltekit.test.ts": ["examples/sveltekit", ...wholeApp],
+  "tools/checks/packages/package-tools.test.ts": [
+    "tools/checks/packages/user-programs.ts",
+    "tools/checks/packages/user-tools.ts",
+    "packages/platform/src",
+    ...bundle,
+  ],
+  "tools/checks/packages/packages.test.ts": [
+    "tools/build/bundle.mjs",
+    "package-lock.json",
+    ...globSync("packages/*/{package.json,README.md}", { cwd: root })
+      .map((path) => path.replaceAll(sep, "/"))
+      .sort(),
   ],
   "tools/checks/packages/newcomer-git.test.ts": [
     "tools/checks/packages/newcomer.ts",
@@ -34,15 +67,10 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     ".npmrc",
     ".gitignore",
   ],
-  "tools/checks/platforms/windows.test.ts": [
-    "tools/checks/platforms",
-    "tools/build/one-package",
-    "packages/platform/src",
-    "packages/storage/src/node",
-    "packages/server/src/local",
-    "packages/d-engine/src/shared",
-    "packages/d-engine/src/cli/held",
-  ],
+  "tools/checks/platforms/windows.test.ts": [...operatingSystem, "packages/d-engine/src/cli/held"],
+  "tools/checks/platforms/runtimes.test.ts": operatingSystem,
+  // Runs the benchmarks with their peers. The type checker sees if the product no longer fits them.
+  "bench/bench.test.ts": ["bench"],
   // These two load no product code, so nothing else can change their results.
   "tools/faults/model/model.test.ts": ["tools/faults/model"],
   "tools/faults/test-gaps/commands.test.ts": [
@@ -53,7 +81,6 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-const root = join(import.meta.dirname, "..", "..");
 const record = "tools/checks/slow-builds.json";
 
 /**

@@ -68,9 +68,8 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       expect(proxy.log).not.toContain("too large");
     });
 
-    it.runIf(program === "nginx")(
-      "rejects a write over 1 MiB without failing the writes before and after it",
-      async () => {
+    if (program === "nginx")
+      it("rejects a write over 1 MiB without failing the writes before and after it", async () => {
         await using client = await connectThrough(proxy);
         const before = client.put("before", "v");
         const large = client.put("large", new Uint8Array(2 ** 20));
@@ -81,12 +80,10 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
           message: expect.stringContaining("client_max_body_size"),
         });
         expect((await after).revision).toBe((await before).revision + 1);
-      },
-    );
+      });
 
-    it.runIf(program === "nginx")(
-      "loses no calls when nginx sends GOAWAY after 1000 requests",
-      async () => {
+    if (program === "nginx")
+      it("loses no calls when nginx sends GOAWAY after 1000 requests", async () => {
         await using client = await connectThrough(proxy, { session: false });
         const first = await client.put("unary", "");
         const callers = Array.from({ length: 50 }, async () => {
@@ -94,8 +91,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
         });
         await Promise.all(callers);
         expect((await client.put("unary", "")).revision).toBe(first.revision + 1_101);
-      },
-    );
+      });
 
     it("keeps writes, a watch and a lease working when the leader is killed", async () => {
       await using client = await connectThrough(proxy);

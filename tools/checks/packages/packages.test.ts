@@ -1,8 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { freePort, NodeProcess } from "@d-engine/harness";
-import { build } from "rolldown";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Block, blocksOf } from "../readme/blocks.js";
 import { readText } from "../tidy/checkout.js";
@@ -120,56 +119,6 @@ describe("an installation", () => {
       project.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["*.ts"] }));
       const compiler = join(root, typescript, "typescript", "bin", "tsc");
       await runTool(process.execPath, [compiler, "-p", project.folder]);
-    },
-    timeoutMs,
-  );
-});
-
-describe("a program bundled into one file", () => {
-  it(
-    "runs an embedded engine, and explains why the console and ThreadedEngine are unavailable",
-    async () => {
-      // Inside the checkout and below a manifest of its own, "d-engine" is the workspace.
-      mkdirSync(join(root, ".tmp"), { recursive: true });
-      const sources = mkdtempSync(join(root, ".tmp", "one-file-"));
-      onTestFinished(() => rmSync(sources, { recursive: true, force: true }));
-      writeFileSync(join(sources, "package.json"), '{ "type": "module" }');
-      const main = join(sources, "main.js");
-      writeFileSync(
-        main,
-        `import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "d-engine";
-        import { queue } from "d-engine/jobs";
-        const engine = await EmbeddedEngine.start("./embedded");
-        await engine.client().put("k", "v");
-        console.log(await engine.client().getString("k"));
-        await engine.close();
-        const adminListen = "127.0.0.1:${await freePort()}";
-        for (const start of [
-          () => EmbeddedEngine.start({ dataDir: "./embedded", adminListen }),
-          () => EmbeddedEngine.start({ dataDir: "./embedded", listen: adminListen, etcd: true }),
-          () => ThreadedEngine.start("./threaded"),
-          async () => queue(engine.client(), "q").work("./handler.mjs"),
-        ]) await start().catch(({ code, message }) => console.log(code, message));
-        const logger = { info() {}, warn: (message) => console.log(message), error() {} };
-        const member = await SharedEngine.start("./member", { listen: adminListen, logger });
-        console.log((await member.client().put("k", "v")).revision);
-        await member.close();`,
-      );
-      const file = join(folder, "one-file", "main.mjs");
-      await build({ input: main, platform: "node", output: { file, format: "esm" } });
-      const printed = await runTool(process.execPath, [file], { cwd: dirname(file) });
-      expect(printed.split("\n")).toEqual([
-        "v",
-        expect.stringMatching(
-          /^INVALID_REQUEST the console .* exclude its package from your bundle/,
-        ),
-        expect.stringMatching(/^INVALID_REQUEST the etcd API .* mark d-engine as external/),
-        expect.stringMatching(/^INVALID_REQUEST a threaded engine .* mark d-engine as external/),
-        expect.stringMatching(/^INVALID_REQUEST work: .* mark d-engine as external/),
-        expect.stringMatching(/^the engine runs on the application's thread.* inThread: false/),
-        "1",
-        "",
-      ]);
     },
     timeoutMs,
   );
