@@ -17,8 +17,6 @@ interface Page {
 const seed = Number(process.env.D_ENGINE_SEED ?? 1);
 const users = ["ann", "anna"]; // one name is a prefix of the other
 const kills = 4;
-/** A worker starts beside those of the other tests, and a browser. */
-const starting = { timeout: 45_000 };
 const histories = {
   approved: "uploaded scanned approved mailed",
   expired: "uploaded scanned expired mailed",
@@ -40,7 +38,7 @@ async function startExample({ expect, onTestFinished }: TestContext, deadlineMs:
   eachLine(primary.stderr!, (line) => lines.push(line));
   const said = (pattern: RegExp) => lines.flatMap((line) => pattern.exec(line)?.[1] ?? []);
   const started = () => said(/^(\d+): http/).map(Number);
-  await expect.poll(started, starting).toHaveLength(3);
+  await expect.poll(started).toHaveLength(3);
 
   const origin = `http://127.0.0.1:${port}`;
   const call = async (path: string, query: Record<string, string>, request: RequestInit = {}) => {
@@ -131,7 +129,7 @@ describe.concurrent("examples/uploads", () => {
       const host = observer.host!.pid;
       victims.push(round % 2 === 0 ? host : random.pick(alive.filter((pid) => pid !== host)));
       process.kill(victims.at(-1)!, "SIGKILL");
-      await expect.poll(started, starting).toHaveLength(4 + round);
+      await expect.poll(started).toHaveLength(4 + round);
     }
     await Promise.all(visits);
 
@@ -161,7 +159,7 @@ describe.concurrent("examples/uploads", () => {
       expect(dates).toEqual([...dates].sort().reverse());
       expect(pages).toHaveLength(Math.ceil(own.length / 5));
     }
-  }, 240_000);
+  }, 120_000);
 
   it("rejects bad requests, and stores nothing for them", async (test) => {
     const { expect } = test;

@@ -41,15 +41,14 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
 // A short version of `npm run chaos`.
 describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
   it("lose no acknowledged write and stay linearizable", async () => {
-    // Changes of members double the cost, and the simulator makes them under the same faults.
+    // Membership changes take most of the time, and the simulator covers them in every run.
     const more = { membership: isBeforeRelease, coordination: true, etcd: true };
     const report = await run("chaos", more);
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     for (const name of FAULT_NAMES) expect(report.faults[name], name).toBeGreaterThan(0);
     const written = parseHistory(readFileSync(join(folder, "chaos.jsonl"), "utf8"));
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
-    // On a slow machine, the run uses all of its overtime.
-  }, 600_000);
+  }, 300_000);
 
   it("fail the linearizability check when one read in ten is deliberately falsified", async () => {
     const report = await run("sabotage", {
