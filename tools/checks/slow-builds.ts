@@ -42,12 +42,16 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
   "tools/checks/packages/next.test.ts": ["examples/next", ...wholeApp],
   "tools/checks/packages/sveltekit.test.ts": ["examples/sveltekit", ...wholeApp],
   "tools/checks/packages/package-tools.test.ts": [
+    "tools/checks/packages/installed-archive.ts",
     "tools/checks/packages/user-programs.ts",
     "tools/checks/packages/user-tools.ts",
     "packages/platform/src",
     ...bundle,
   ],
   "tools/checks/packages/packages.test.ts": [
+    "tools/checks/packages/pack-packages.ts",
+    "tools/checks/packages/package-registry.ts",
+    "tools/checks/packages/user-project.ts",
     "tools/build/bundle.mjs",
     "package-lock.json",
     ...globSync("packages/*/{package.json,README.md}", { cwd: root })
