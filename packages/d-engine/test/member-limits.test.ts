@@ -86,7 +86,7 @@ describe("members with different limits", () => {
   });
 
   it("replicate an entry that was logged before all of them lowered their limits", async () => {
-    // All members share this thread, which the large entry can block for seconds on a busy machine.
+    // All members share this thread. On a busy machine, the large entry blocks it for over a second.
     const patient = { ...large, electionTimeoutMs: 5_000 };
     const cluster = await clusterOf(patient, patient, patient);
     await cluster.lead(1);

@@ -1,5 +1,5 @@
 /**
- * Keeps V8's bytecode of the modules of `lib`, which halves the CPU time of a process's start.
+ * Keeps V8's bytecode of the modules of `lib`, which saves over a third of the CPU time of a start.
  * `NODE_COMPILE_CACHE` cannot, because `lib` compiles its modules itself.
  */
 const { existsSync, readFileSync } = require("node:fs");

@@ -5,7 +5,7 @@ import { cacheFile, lib } from "./cached-modules.cjs";
 
 const modifiedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-/** Fills the code cache after each build. If the product fails at that, the tests will say more about it. */
+/** Fills the code cache after each build. A failure only warns, because the tests will show its cause. */
 export function setup(): void {
   if (modifiedMs(cacheFile) > modifiedMs(lib)) return;
   const main = join(import.meta.dirname, "fill-main.cjs");

@@ -9,7 +9,7 @@ import { APIS, replayCommand } from "./plan.js";
 
 const build = join(import.meta.dirname, "../../../..");
 
-/** These two rounds trouble the engine, which is the same under both APIs. */
+/** These faults hit the engine, which is the same for both APIs. */
 const repeated = ["bullmq pool", "bullmq expiry"];
 
 // A short version of `npm run job-faults`.
