@@ -10,6 +10,7 @@ import { lockDirectory } from "../src/node/directory-lock.js";
 import { localSystem } from "../src/node/local-system.js";
 import { judgeContender } from "../src/node/lock-contender.js";
 import { awaitHeartbeat, LockHeartbeat } from "../src/node/lock-heartbeat.js";
+import { livingHolder, lockHolder } from "../src/node/lock-holder.js";
 import { thisMachine } from "../src/node/this-machine.js";
 
 /** A process that simulates a lock holder by listening on its socket. */
@@ -89,6 +90,47 @@ describe.skipIf(process.platform === "win32")(
       expect(await sockets()).toHaveLength(1);
       expect(await take()).toBe("locked");
       expect(await sockets()).toHaveLength(1);
+    });
+
+    describe.runIf(process.platform === "linux")("beside the socket of a killed holder", () => {
+      const lock = "f".repeat(16);
+      const write = (name: string, record: object) =>
+        fs.writeFile(path.join(directory, name), JSON.stringify({ ...record, sinceMs: 1 }));
+
+      async function killHolder(machine?: string): Promise<number | undefined> {
+        const killed = await otherProcess(lock);
+        machine ??= (await thisMachine(localSystem)).id;
+        await write("holder", { pid: killed.pid, machine, lock });
+        await kill(killed);
+        return killed.pid;
+      }
+
+      it("names the killed process until a process of 0.2.0 has taken over", async () => {
+        const killed = await killHolder();
+        expect(await lockHolder(directory)).toMatchObject({ pid: killed });
+        const { pid } = await otherProcess();
+        await write("holder.json", { pid });
+        expect(await lockHolder(directory)).toMatchObject({ pid });
+        expect(await livingHolder(directory, localSystem)).toMatchObject({ pid });
+      });
+
+      it("names no holder after a takeover by 0.1.0, which writes no record", async () => {
+        await killHolder();
+        await otherProcess();
+        expect(await lockHolder(directory)).toBeUndefined();
+      });
+
+      it("still names a holder on another machine, whose socket only looks dead", async () => {
+        const pid = await killHolder("elsewhere");
+        await otherProcess();
+        expect(await lockHolder(directory)).toMatchObject({ pid, isHere: false });
+      });
+    });
+
+    it("names a living holder while another process contends for the lock", async () => {
+      expect(await take()).toBe("locked");
+      await otherProcess();
+      expect(await lockHolder(directory)).toMatchObject({ pid: process.pid });
     });
 
     it("fails while the holder is suspended", async () => {

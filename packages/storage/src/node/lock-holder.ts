@@ -13,7 +13,7 @@ import { isOnLocalDisk } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { listContenders } from "./lock-socket.js";
-import { isSocketMissing, probeSocket } from "./probe-socket.js";
+import { isDead, isSocketMissing, probeSocket } from "./probe-socket.js";
 import { isRefusal, talkTo } from "./socket-path.js";
 import { thisMachine } from "./this-machine.js";
 
@@ -74,10 +74,20 @@ export async function livingHolder(
 async function currentRecord(lockDirectory: string, system: LocalSystem) {
   const records = await readRecords(lockDirectory, system);
   if (records.length === 0) return undefined;
-  // An older version that takes over removes the dead holder's socket, but not its record.
   const names = await listContenders(lockDirectory, system);
-  const record = records.find(({ lock }) => lock === undefined || names.includes(lock));
-  return { record, sockets: record?.lock === undefined ? names : [record.lock] };
+  for (const record of records) {
+    const { lock } = record;
+    if (lock === undefined) return { record, sockets: names };
+    // An older version that takes over leaves the dead holder's record in place. It removes the socket,
+    // unless the holder was still exiting.
+    if (!names.includes(lock)) continue;
+    const isReplaced =
+      names.length > 1 &&
+      isFromMachine(record, await thisMachine(system)) &&
+      (await isDead(`${lockDirectory}/${lock}`, system));
+    if (!isReplaced) return { record, sockets: [lock] };
+  }
+  return undefined;
 }
 
 async function describeHolder(
