@@ -1,4 +1,5 @@
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { type Block, type Scene, scenesOf } from "./blocks.js";
@@ -6,7 +7,6 @@ import { compileFolder } from "./compile-folder.js";
 import { ExampleHost, type Outcome } from "./example-host.js";
 import { installCommands, Shell } from "./shell.js";
 
-/** Examples run inside the checkout, so they resolve packages as a user's program would. */
 const root = join(import.meta.dirname, "..", "..", "..");
 const cli = join(root, "lib/cli.cjs");
 /** The node address shown in the docs. */
@@ -19,10 +19,10 @@ const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
  * blocks) at a time. Addresses in the examples are replaced with free ones.
  */
 export class Rehearsal {
-  /** Temporary folder, removed by `end`. In it, "d-engine" is the root package: `lib`. */
-  readonly folder: string;
-  /** A subfolder with a manifest of its own, in which "d-engine" is the workspace. */
-  readonly #workspaces: string;
+  /** Temporary folder, removed by `end`. It has the checkout's packages, so "d-engine" is the workspace. */
+  readonly folder = mkdtempSync(join(tmpdir(), "readme-"));
+  /** A subfolder in which "d-engine" is the root package: `lib`. */
+  readonly #shipped = join(this.folder, "shipped");
   readonly #outcomes = new Map<Block, PromiseWithResolver>();
   readonly #scenes: readonly Scene[];
   /** For each block, maps the addresses shown in the docs to the free ones that it runs with. */
@@ -31,10 +31,9 @@ export class Rehearsal {
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(blocks: readonly Block[]) {
-    mkdirSync(join(root, ".tmp"), { recursive: true });
-    this.folder = mkdtempSync(join(root, ".tmp", "readme-"));
-    this.#workspaces = join(this.folder, "workspaces");
-    mkdirSync(this.#workspaces);
+    symlinkSync(join(root, "node_modules"), join(this.folder, "node_modules"), "junction");
+    mkdirSync(join(this.#shipped, "node_modules"), { recursive: true });
+    symlinkSync(root, join(this.#shipped, "node_modules", "d-engine"), "junction");
     this.#blocks = blocks;
     this.#scenes = scenesOf(blocks);
     for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
@@ -49,20 +48,20 @@ export class Rehearsal {
       this.#withAddresses(block, block.code),
     ]);
     for (const [path, text] of texts) {
-      mkdirSync(dirname(join(this.#workspaces, path)), { recursive: true });
-      writeFileSync(join(this.#workspaces, path), text);
+      mkdirSync(dirname(join(this.folder, path)), { recursive: true });
+      writeFileSync(join(this.folder, path), text);
     }
-    writeFileSync(join(this.#workspaces, "given.d.ts"), given);
-    writeFileSync(join(this.#workspaces, "package.json"), JSON.stringify({ type: "module" }));
+    writeFileSync(join(this.folder, "given.d.ts"), given);
+    writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
     // Check against the compiled packages, as an installed example would.
-    return compileFolder(this.#workspaces, { allowJs: true, checkJs: true, outDir: "out" });
+    return compileFolder(this.folder, { allowJs: true, checkJs: true, outDir: "out" });
   }
 
   /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */
   folderFor(programs: readonly string[]): string {
     // The harness is a tool of the examples' tests, not a part of the product.
     const workspace = /"@d-engine\/(?!harness")/;
-    return programs.some((text) => workspace.test(text)) ? this.#workspaces : this.folder;
+    return programs.some((text) => workspace.test(text)) ? this.folder : this.#shipped;
   }
 
   /** Starts running all scenes. */
@@ -135,7 +134,7 @@ export class Rehearsal {
     if (block.language === "sh") return await shell.run(code);
     const compiled = fileOf(block).replace(/\.ts$/, ".js");
     const program = join(dirname(folder), `run-${compiled}`);
-    copyFileSync(join(this.#workspaces, "out", compiled), program);
+    copyFileSync(join(this.folder, "out", compiled), program);
     return await host.run(program, folder);
   }
 

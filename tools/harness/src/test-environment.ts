@@ -11,7 +11,9 @@ const freeBytesMin = 4 * 2 ** 30;
 const downloads = /\/tools\/(?:build|checks\/(?:packages|platforms))\//;
 /** Files that install packages, or are about disks or inode numbers, which a tmpfs never reuses. */
 const needsDisk =
-  /\/(?:build|checks|crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
+  /\/(?:build|checks\/(?:packages|platforms)|crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
+/** A run before a release uses the disk for these too, because the directory lock depends on the file system. */
+const triesDisk = /\/tools\/checks\//;
 /** Files that measure memory or time, or are about how the package is built and loaded. */
 const needsPlainStart = /\/(?:bench|leaks|tools\/build|tools\/checks\/(?:packages|platforms))\//;
 const codeCache = join(import.meta.dirname, "..", "..", "checks", "code-cache", "preload.cjs");
@@ -32,8 +34,9 @@ env.ORIGINAL_CA_CERTS ??= env.NODE_EXTRA_CA_CERTS ?? "";
 env.ORIGINAL_NODE_OPTIONS ??= env.NODE_OPTIONS ?? "";
 
 const path = expect.getState().testPath ?? "";
+const isOnDisk = needsDisk.test(path) || (Boolean(env.BEFORE_RELEASE) && triesDisk.test(path));
 // A shared disk can stall for longer than an election timeout.
-const isInMemory = !needsDisk.test(path) && hasRoomInMemory();
+const isInMemory = !isOnDisk && hasRoomInMemory();
 env.TMPDIR = isInMemory ? memoryFolder : env.ORIGINAL_TMPDIR;
 // With extra certificates, Node.js 20 parses its whole root store at each start, in about 150 ms.
 env.NODE_EXTRA_CA_CERTS = downloads.test(path) ? env.ORIGINAL_CA_CERTS : "";
