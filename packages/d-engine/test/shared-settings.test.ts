@@ -87,7 +87,7 @@ describe("a host that does not listen", () => {
   });
 
   it.each(["listen", "backupTo"])(
-    "waits for a process with %s, unless it is stuck",
+    "waits 2 seconds for a stuck process with %s, and 20 the next time",
     async (name) => {
       const directory = temporaryDirectory();
       const settings = { [name]: name === "listen" ? await freeAddress() : temporaryDirectory() };
@@ -97,17 +97,29 @@ describe("a host that does not listen", () => {
       onTestFinished(() => stuck.close());
       deps.startEngine = (_, signal) =>
         new Promise((_, reject) => signal.addEventListener("abort", reject));
-      const { clock: real } = nodeElectionDeps;
-      const clock = { ...real, nowMs: () => 10 * real.nowMs() };
-      const startedAtMs: number[] = [];
+      // Time passes only when it is read, so the machine's speed does not matter.
+      let elapsedMs = 0;
+      const clock = { ...nodeElectionDeps.clock, nowMs: () => (elapsedMs += 400) };
+      const waitedMs: number[] = [];
       const startEngine: ElectionDeps["startEngine"] = (...args) => {
-        startedAtMs.push(clock.nowMs());
+        waitedMs.push(elapsedMs);
         return nodeElectionDeps.startEngine(...args);
       };
       await host.close();
-      const sinceMs = clock.nowMs();
-      await share(directory, {}, { ...deps, clock, startEngine });
-      expect(startedAtMs[0]).toBeGreaterThanOrEqual(sinceMs + 2_000);
+      const other = await HostElection.open(
+        { dataDir: directory },
+        { ...deps, clock, startEngine },
+      );
+      onTestFinished(() => other.close());
+      expect(waitedMs[0]).toBeGreaterThanOrEqual(2_000);
+      expect(waitedMs[0]).toBeLessThan(4_000);
+
+      const sinceMs = elapsedMs;
+      await other.engine!.close();
+      await expect.poll(() => waitedMs, patience).toHaveLength(2);
+      expect(waitedMs[1]! - sinceMs).toBeGreaterThanOrEqual(20_000);
+      expect(waitedMs[1]! - sinceMs).toBeLessThan(24_000);
+      await other.client().put("key", "value");
     },
   );
 });
